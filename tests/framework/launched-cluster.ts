@@ -36,6 +36,7 @@ export interface LaunchOptions {
   /** Gets the directory in which the nodes create theirs, `node-1` and so on. Its result is called when the processes have ended. */
   readonly prepare?: (directory: string) => () => void;
   readonly gatewaySettings?: Settings;
+  readonly nodeSettings?: Settings;
   /** The build that the processes run. */
   readonly build?: string;
 }
@@ -62,7 +63,7 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
       ports: isSingle ? { ...ports, nodes: ports.nodes.slice(0, 1) } : ports,
       isSingle,
       gatewaySettings,
-      nodeSettings: SEVERAL_RANGES,
+      nodeSettings: { ...SEVERAL_RANGES, ...options.nodeSettings },
       onLine: (name, line) => lines.push(`${name} | ${line}`),
       onEnd: (name, ending) => lines.push(`${name} | ended: ${describeEnding(ending)}`),
     });

@@ -16,8 +16,8 @@ const PYTHON = [
   'python3 -m venv python && python/bin/pip install -q boto3==1.45.10 pynamodb==6.1.0 celery==5.7.0',
 ];
 const PROGRAMS = [
-  'programs/bin/tofu',
-  'micromamba create -qy -p ./programs -c conda-forge awscli=2.36.47 opentofu=1.11.5',
+  'programs/plugins',
+  'micromamba create -qy -p ./programs -c conda-forge awscli=2.36.47 opentofu=1.11.5 terraform-provider-aws=6.46.0',
 ];
 const AUTH_PACKAGES =
   '@auth/dynamodb-adapter@2.11.3 @aws-sdk/client-dynamodb@3.1189.0 @aws-sdk/lib-dynamodb@3.1178.0';
@@ -29,6 +29,7 @@ const SCENARIOS: Readonly<Record<string, readonly string[]>> = {
   celery: [...PYTHON, 'python/bin/python scenarios.py celery'],
   cli: [...PROGRAMS, 'PATH=$PWD/programs/bin:$PATH bash cli.sh'],
   opentofu: [...PROGRAMS, 'PATH=$PWD/programs/bin:$PATH node opentofu.mjs'],
+  terraform: [...PROGRAMS, 'PATH=$PWD/programs/bin:$PATH bash terraform/run.sh'],
   'auth.js': [
     'node_modules/@auth',
     `echo {} > package.json && npm install --legacy-peer-deps ${AUTH_PACKAGES}`,

@@ -7,6 +7,7 @@ import { transactGetItems, transactWriteItems } from './items/transactions.ts';
 import { WriteQueue } from './items/write-queue.ts';
 import { Call, type Environment, type RequestOptions } from './requests/call.ts';
 import type { Cluster } from './requests/cluster.ts';
+import { describeEndpoints, describeLimits } from './service-operations.ts';
 import { describeStream, getRecords, getShardIterator, listStreams } from './streams/stream-operations.ts';
 import { TableCache } from './tables/table-cache.ts';
 import * as tables from './tables/table-operations.ts';
@@ -36,6 +37,9 @@ export class DynamoDb {
       UntagResource: tables.untagResource,
       ListTagsOfResource: tables.listTagsOfResource,
       DescribeContinuousBackups: tables.describeContinuousBackups,
+      UpdateContinuousBackups: tables.updateContinuousBackups,
+      DescribeLimits: describeLimits,
+      DescribeEndpoints: describeEndpoints,
       GetItem: getItem,
       PutItem: (call, input) => writeItem('Put', queue, call, input),
       UpdateItem: (call, input) => writeItem('Update', queue, call, input),

@@ -34,6 +34,8 @@ export const TRANSACTION_ITEMS_MAX = 100;
 export const TRANSACTION_ITEM_BYTES_MAX = 4 * 1024 * 1024;
 /** Global secondary indexes of a table. */
 export const GLOBAL_INDEXES_MAX = 20;
+/** Attributes in the partition key of a global index, and in its sort key. */
+export const INDEX_KEY_ATTRIBUTES_MAX = 4;
 /** Local secondary indexes of a table. */
 export const LOCAL_INDEXES_MAX = 5;
 /** Attributes that all indexes of a table name in their projections. */

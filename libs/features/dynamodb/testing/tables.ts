@@ -46,7 +46,7 @@ export class Tables {
     return this.api.execute(
       target,
       { TableName: 'items', ...input },
-      { rights: ALL_RIGHTS, region: 'local', invocation },
+      { rights: ALL_RIGHTS, region: 'local', host: 'gateway:7700', invocation },
     ) as Promise<Output>;
   }
 

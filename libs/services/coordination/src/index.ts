@@ -1,8 +1,9 @@
 export { listQueueSteps } from '@holdfast/transport';
-export type { ChangeLogInfo, ChangeLogs } from './change-logs/change-logs.ts';
+export type { ChangeLogInfo, ChangeLogPage, ChangeLogs } from './change-logs/change-logs.ts';
 export {
   CHANGE_LOG_RETENTION_MS,
   type ChangeLogEntry,
+  hasExpiredEntries,
   POSITION_DIGITS,
   positionAfter,
   revisionAt,

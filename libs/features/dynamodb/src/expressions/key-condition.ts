@@ -1,7 +1,6 @@
-import type { KeySchema } from '@holdfast/schema';
 import { invalid, invalidParameter } from '../errors.ts';
 import type { Value } from '../values/attribute-value.ts';
-import { checkKeySize } from '../values/item-key.ts';
+import { checkKeySize, type KeySchema, keyTypeAt } from '../values/item-key.ts';
 import type { Condition, Test } from './expression.ts';
 
 const SORT_TESTS = ['=', '<', '<=', '>', '>=', 'BETWEEN', 'begins_with'] as const;
@@ -21,11 +20,18 @@ export interface KeyTest {
 
 /** What a `Query` selects. */
 export interface KeyCondition {
+  /** The value of the first attribute of the key. */
   readonly partition: Value;
+  /** The values of the next attributes. Empty unless the partition key or the sort key has several. */
+  readonly following: readonly Value[];
+  /** The test of the attribute after those. */
   readonly sort: KeyTest | undefined;
 }
 
-/** @throws DynamoDbError unless it is an equality of the partition key, and at most one test of the sort key */
+/**
+ * @throws DynamoDbError unless it has an equality for each attribute of the partition key, and tests the attributes of the sort key
+ * from the left, all but the last one for equality
+ */
 export function toKeyCondition(condition: Condition, schema: KeySchema): KeyCondition {
   const tests = new Map<string, KeyTest>();
   for (const [attribute, test] of flatten(condition).map(toKeyTest)) {
@@ -33,21 +39,27 @@ export function toKeyCondition(condition: Condition, schema: KeySchema): KeyCond
       throw invalid('KeyConditionExpressions must only contain one condition per key');
     tests.set(attribute, test);
   }
-  const [partition, sort] = schema.map(({ name }) => tests.get(name));
-  const missed = (position: number): Error =>
-    invalid(`Query condition missed key schema element: ${schema[position].name}`);
-  if (partition === undefined) throw missed(0);
-  const hasOthers = tests.size > (sort === undefined ? 1 : 2);
-  if (hasOthers && sort === undefined && schema.length > 1) throw missed(1);
-  if (hasOthers || partition.name !== '=') throw invalid('Query key condition not supported');
+  const untested = schema.findIndex(({ name }) => !tests.has(name));
+  if (untested >= 0 && (keyTypeAt(schema, untested) === 'HASH' || tests.size > untested))
+    throw invalid(`Query condition missed key schema element: ${schema[untested].name}`);
+  const ordered = schema.flatMap(({ name }) => tests.get(name) ?? []);
+  const last = ordered.length - 1;
+  const sort =
+    keyTypeAt(schema, last) === 'RANGE' && (untested < 0 || ordered[last].name !== '=')
+      ? ordered[last]
+      : undefined;
+  const equalities = ordered.filter((test) => test !== sort);
+  if (tests.size > schema.length || equalities.some(({ name }) => name !== '='))
+    throw invalid('Query key condition not supported');
   for (const [position, { name, type }] of schema.entries()) {
     for (const value of tests.get(name)?.values ?? []) {
       if (value[type] === undefined)
         throw invalidParameter('Condition parameter type does not match schema type');
-      checkKeySize(name, value, position);
+      checkKeySize(name, value, keyTypeAt(schema, position));
     }
   }
-  return { partition: partition.values[0], sort };
+  const [partition, ...following] = equalities.map(({ values }) => values[0]);
+  return { partition, following, sort };
 }
 
 function flatten(condition: Condition): readonly Test[] {

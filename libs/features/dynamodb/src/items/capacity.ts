@@ -18,14 +18,14 @@ export function projectToIndex(table: Table, { key, projection }: IndexDefinitio
 export class Capacity {
   readonly isWanted: boolean;
   readonly #isByIndex: boolean;
-  readonly #factor: number;
+  readonly #transaction: 'Read' | 'Write' | undefined;
   readonly #units = new Map<string, Map<IndexDefinition | undefined, number>>();
 
-  /** @param factor 2 for a transaction */
-  constructor(level: 'INDEXES' | 'TOTAL' | 'NONE' | undefined, factor = 1) {
+  /** @param transaction its units count twice, and are also reported under their kind */
+  constructor(level: 'INDEXES' | 'TOTAL' | 'NONE' | undefined, transaction?: 'Read' | 'Write') {
     this.isWanted = level === 'INDEXES' || level === 'TOTAL';
     this.#isByIndex = level === 'INDEXES';
-    this.#factor = factor;
+    this.#transaction = transaction;
   }
 
   read(table: Table, bytes: number, isConsistent: boolean | undefined, index?: IndexDefinition): this {
@@ -56,18 +56,18 @@ export class Capacity {
   list(): readonly object[] | undefined {
     if (!this.isWanted) return undefined;
     return [...this.#units].map(([TableName, parts]) => {
-      const CapacityUnits = [...parts.values()].reduce((sum, units) => sum + units);
-      if (!this.#isByIndex) return { TableName, CapacityUnits };
+      const total = this.#describe([...parts.values()].reduce((sum, units) => sum + units));
+      if (!this.#isByIndex) return { TableName, ...total };
       const ofIndexes = (isGlobal: boolean): object | undefined => {
         const entries = [...parts].flatMap(([index, units]) =>
-          index?.isGlobal === isGlobal ? [[index.name, { CapacityUnits: units }] as const] : [],
+          index?.isGlobal === isGlobal ? [[index.name, this.#describe(units)] as const] : [],
         );
         return entries.length === 0 ? undefined : Object.fromEntries(entries);
       };
-      const Table = { CapacityUnits: parts.get(undefined) ?? 0 };
+      const Table = this.#describe(parts.get(undefined) ?? 0);
       return {
         TableName,
-        CapacityUnits,
+        ...total,
         Table,
         GlobalSecondaryIndexes: ofIndexes(true),
         LocalSecondaryIndexes: ofIndexes(false),
@@ -80,9 +80,19 @@ export class Capacity {
     return this.list()?.[0];
   }
 
+  #describe(units: number): object {
+    return {
+      CapacityUnits: units,
+      ...(this.#transaction && { [`${this.#transaction}CapacityUnits`]: units }),
+    };
+  }
+
   #add({ name }: Table, index: IndexDefinition | undefined, units: number): void {
     const parts = this.#units.get(name) ?? new Map<IndexDefinition | undefined, number>();
-    this.#units.set(name, parts.set(index, (parts.get(index) ?? 0) + units * this.#factor));
+    this.#units.set(
+      name,
+      parts.set(index, (parts.get(index) ?? 0) + units * (this.#transaction === undefined ? 1 : 2)),
+    );
   }
 }
 

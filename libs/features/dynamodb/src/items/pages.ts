@@ -77,9 +77,11 @@ export async function query(call: Call, json: unknown): Promise<object> {
       "Value at 'Limit' failed to satisfy constraint: Member must have value greater than or equal to 1",
     ]);
   const request = readShape(queryShape, json);
+  // `KeyConditions` conflicts only with its own successor. guregu/dynamo sends it beside the other expressions.
+  const legacyKeys = request.KeyConditionExpression === undefined ? [] : ['KeyConditions'];
   checkParameterStyle(
     request,
-    ['AttributesToGet', 'QueryFilter', 'ConditionalOperator', 'KeyConditions'],
+    ['AttributesToGet', 'QueryFilter', 'ConditionalOperator', ...legacyKeys],
     ['ProjectionExpression', 'FilterExpression', 'KeyConditionExpression'],
   );
   const binder = new Binder(request);

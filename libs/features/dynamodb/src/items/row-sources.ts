@@ -128,10 +128,12 @@ async function* readIndex(
     `$${parameters.push(formatValue(value.B === undefined ? value : { S: toBytes(value).toString('hex') }))}`;
   const from = quoteName(table.keyspace.name);
   const fields = index.key.map(toField);
+  const equal = condition === undefined ? [] : [condition.partition, ...condition.following];
   const tests = index.key.flatMap(({ type }, position) => {
     const field = fields[position];
-    if (position === 0 && condition !== undefined) return `${field} = ${bind(condition.partition)}`;
-    if (position === 1 && condition?.sort !== undefined) return formatTest(field, condition.sort, bind);
+    if (position < equal.length) return `${field} = ${bind(equal[position])}`;
+    if (position === equal.length && condition?.sort !== undefined)
+      return formatTest(field, condition.sort, bind);
     // Values of other types do not compare, so this selects those of the type of the key.
     return type === 'N' ? `${field} > -1e126` : `${field} > ''`;
   });
@@ -139,7 +141,7 @@ async function* readIndex(
     const text = encodePartition(condition.partition);
     tests.push(`${from}._key >= ${bind({ S: `${text}/` })} AND ${from}._key < ${bind({ S: `${text}0` })}`);
   }
-  const skipped = condition === undefined ? 0 : 1;
+  const skipped = equal.length;
   const order = [...fields.slice(skipped), `${from}._key`];
   if (after !== undefined) {
     const values = [

@@ -55,7 +55,7 @@ export async function transactWriteItems(queue: WriteQueue, call: Call, json: un
     )
   )
     throw tooLarge();
-  const capacity = new Capacity(request.ReturnConsumedCapacity, 2);
+  const capacity = new Capacity(request.ReturnConsumedCapacity, 'Write');
   const tables = await Promise.all(requested.map(({ tableName: name }) => call.open(name)));
   const writes = cancelIfInvalid(
     requested,
@@ -73,14 +73,18 @@ export async function transactWriteItems(queue: WriteQueue, call: Call, json: un
           fingerprint: computeFingerprint(KERNELS, await call.map(requested, toFingerprint)),
           windowMs: TOKEN_WINDOW_MS,
         };
-  const { old, items } = await queue.commit(call, {
+  const { old, items, isReplay } = await queue.commit(call, {
     targets,
     identity,
-    decide: (before) => decide(call, writes, before),
+    decide: (before, isRecalled) => decide(call, writes, before, isRecalled),
   });
-  await call.map(writes, ({ table }, i) => capacity.write(table, old[i], items[i]));
+  // The API reports a repetition of a token as a read of the items.
+  const consumed = isReplay ? new Capacity(request.ReturnConsumedCapacity, 'Read') : capacity;
+  await call.map(writes, ({ table }, i) =>
+    isReplay ? consumed.read(table, sizeOfItem(items[i]), true) : consumed.write(table, old[i], items[i]),
+  );
   return {
-    ConsumedCapacity: capacity.list(),
+    ConsumedCapacity: consumed.list(),
     ItemCollectionMetrics:
       request.ReturnItemCollectionMetrics === 'SIZE' ? describeCollections(writes) : undefined,
   };
@@ -108,7 +112,8 @@ async function decide(
   call: Call,
   writes: readonly ItemWrite[],
   old: Items,
-): Promise<Decision<{ old: Items; items: Items }>> {
+  isReplay: boolean,
+): Promise<Decision<{ old: Items; items: Items; isReplay: boolean }>> {
   const budget = new EvaluationBudget();
   const outcomes = await call.map(writes, (write, i) => write.apply(old[i], budget));
   if (outcomes.some((outcome) => outcome instanceof DynamoDbError))
@@ -125,7 +130,7 @@ async function decide(
   const bytes = versions.reduce((sum, version) => sum + (version?.value?.length ?? 0), 0);
   const fitting =
     bytes <= DOCUMENT_BYTES ? versions : await call.map(writes, (write, i) => write.encode(items[i], 0));
-  return { versions: fitting, result: { old, items } };
+  return { versions: fitting, result: { old, items, isReplay } };
 }
 
 export async function transactGetItems(call: Call, json: unknown): Promise<object> {
@@ -156,7 +161,7 @@ export async function transactGetItems(call: Call, json: unknown): Promise<objec
   call.rights.hold(results.reduce((sum, { value }) => sum + value.length, 0));
   const items = await call.map(results, (read, i) => toVersion(rows[i], read).item);
   if (await isTooLarge(call, items)) throw tooLarge();
-  const capacity = new Capacity(request.ReturnConsumedCapacity, 2);
+  const capacity = new Capacity(request.ReturnConsumedCapacity, 'Read');
   await call.map(items, (item, i) => capacity.read(tables[i], sizeOfItem(item), true));
   return {
     Responses: items.map((item, i) => ({ Item: item && gets[i].project(item) })),

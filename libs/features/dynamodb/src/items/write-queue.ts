@@ -53,8 +53,8 @@ export interface Change<T> {
   /** Distinct rows. */
   readonly targets: readonly Target[];
   readonly identity: Identity;
-  /** Pure. @param old for each target that is read */
-  decide(old: readonly (Item | undefined)[]): Decision<T> | Promise<Decision<T>>;
+  /** Pure. @param old for each target that is read @param isReplay an earlier copy of the request has been committed */
+  decide(old: readonly (Item | undefined)[], isReplay: boolean): Decision<T> | Promise<Decision<T>>;
 }
 
 interface Request {
@@ -147,7 +147,7 @@ export class WriteQueue {
       if (isFull || request.change.targets.length !== lines.length) break;
       const { change } = request;
       const old = versions.map((version, i) => (change.targets[i].isRead ? version?.item : undefined));
-      const attempt = new Attempt(request, versions, await change.decide(old));
+      const attempt = new Attempt(request, versions, await change.decide(old, false));
       attempts.push(attempt);
       bytes += (versions[0]?.value?.length ?? 0) + (attempt.after[0]?.value?.length ?? 0);
       versions = attempt.after;
@@ -301,7 +301,10 @@ async function isBeyondWindow(
 async function recall({ call, change }: Request, { revision, succeeded }: OpResult): Promise<unknown> {
   const read = change.targets.filter(({ isRead }) => isRead);
   const versions = await readVersions(call, read, revision - 1);
-  const decision = await change.decide(change.targets.map((target) => versions[read.indexOf(target)]?.item));
+  const decision = await change.decide(
+    change.targets.map((target) => versions[read.indexOf(target)]?.item),
+    true,
+  );
   assert(succeeded === 'result' in decision, 'the same items lead to the same decision');
   if ('refusal' in decision) throw decision.refusal;
   return decision.result;

@@ -35,6 +35,8 @@ export interface RequestOptions {
   readonly rights: Rights;
   /** It appears in ARNs, and has no other effect. */
   readonly region: string;
+  /** The host and port to which the client has sent the request. Default: `DescribeEndpoints` lists none. */
+  readonly host?: string | undefined;
   /** The same for all attempts of one call of an SDK, and for no other request. Default: the request is not recognized again. */
   readonly invocation?: string | undefined;
 }
@@ -57,6 +59,7 @@ export class Call {
   readonly random: Random;
   readonly rights: Rights;
   readonly region: string;
+  readonly host: string | undefined;
   /** The cache is not used, because it may have misled an earlier execution of the request. */
   needsCurrentTables = false;
   hasUsedCache = false;
@@ -69,7 +72,7 @@ export class Call {
 
   constructor(
     { cluster, tables, clock, random }: Environment,
-    { rights, region, invocation }: RequestOptions,
+    { rights, region, host, invocation }: RequestOptions,
   ) {
     [this.cluster, this.clock, this.random, this.rights, this.region] = [
       cluster,
@@ -78,6 +81,7 @@ export class Call {
       rights,
       region,
     ];
+    this.host = host;
     this.#tables = tables;
     this.#invocation = invocation;
     this.#endsAtMs = clock.monotonicMs() + DEADLINE_MS;

@@ -35,6 +35,11 @@ export const projection = {
   ExpressionAttributeNames: attributeMap.optional(),
 };
 
+/** Times in responses are seconds since 1970. */
+export function toSeconds(ms: number | undefined): number | undefined {
+  return ms === undefined ? undefined : ms / 1000;
+}
+
 export function readTableArn(arn: string): string | undefined {
   return TABLE_ARN.exec(arn)?.[1];
 }

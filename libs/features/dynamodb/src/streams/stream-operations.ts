@@ -7,12 +7,14 @@ import {
   CHANGE_LOG_RETENTION_MS,
   type ChangeLogEntry,
   type ChangeLogInfo,
+  type ChangeLogPage,
+  hasExpiredEntries,
   POSITION_DIGITS,
   positionAfter,
   revisionAt,
 } from '@holdfast/coordination';
 import { decodeUtf8 } from '@holdfast/io';
-import { ClusterTime } from '@holdfast/wire';
+import { ClusterTime, revisionOfWallMs } from '@holdfast/wire';
 import { z } from 'zod';
 import { DynamoDbError, invalid, notFound } from '../errors.ts';
 import { PAGE_BYTES_MAX } from '../limits.ts';
@@ -28,6 +30,8 @@ import { pickKey } from '../values/item-key.ts';
 const STREAM_ARN = /^arn:[\w-]+:dynamodb:[\w-]*:\d*:table\/([\w.-]{1,255})\/stream\/([\w:.-]+)$/;
 const POSITION = new RegExp(`^\\d{${POSITION_DIGITS}}$`);
 const ITERATOR_MS = 15 * 60 * 1000;
+/** A client that asks for the present can have a clock that is so far ahead, in milliseconds. */
+const CLOCK_AHEAD_MS = 1000;
 const LISTED = 100;
 const RECORDS = 1000;
 
@@ -40,12 +44,23 @@ const listShape = z.object({
 const describeShape = z.object({
   StreamArn: arn,
   ExclusiveStartShardId: z.string().optional(),
-  ShardFilter: z.unknown().optional(),
+  // The only shard fits every limit, and has no children.
+  Limit: z.int().min(1).optional(),
+  ShardFilter: z
+    .object({ Type: z.enum(['CHILD_SHARDS']).optional(), ShardId: z.string().optional() })
+    .optional(),
 });
 const iteratorShape = z.object({
   StreamArn: arn,
   ShardId: z.string(),
-  ShardIteratorType: z.enum(['TRIM_HORIZON', 'LATEST', 'AT_SEQUENCE_NUMBER', 'AFTER_SEQUENCE_NUMBER']),
+  ShardIteratorType: z.enum([
+    'TRIM_HORIZON',
+    'LATEST',
+    'AT_SEQUENCE_NUMBER',
+    'AFTER_SEQUENCE_NUMBER',
+    'AT_TIMESTAMP',
+  ]),
+  Timestamp: z.number().optional(),
   SequenceNumber: z.string().optional(),
 });
 const recordsShape = z.object({
@@ -117,23 +132,42 @@ export async function getShardIterator(call: Call, json: unknown): Promise<objec
     ShardId,
     ShardIteratorType: type,
     SequenceNumber: number,
+    Timestamp: seconds,
   } = readShape(iteratorShape, json);
   const stream = await openStream(call, StreamArn);
+  call.rights.permit('read', stream.table.keyspace);
   if (ShardId !== stream.shardId) throw notFound('Shard does not exist');
   if (
     type.endsWith('_SEQUENCE_NUMBER') !== (number !== undefined) ||
     (number !== undefined && !POSITION.test(number))
   )
     throw invalid(`The SequenceNumber is not valid for the ShardIteratorType ${type}`);
+  if ((type === 'AT_TIMESTAMP') !== (seconds !== undefined))
+    throw invalid(`The Timestamp is not valid for the ShardIteratorType ${type}`);
   const now = await readNow(call, stream.table);
-  if (type === 'TRIM_HORIZON') return { ShardIterator: toIterator(now, StreamArn, '') };
-  const from =
-    number ??
-    positionAfter(
-      await call.retrying(() => call.cluster.changeLogs.findRevision(stream.log.keyspace, call.remaining)),
+  let from = '';
+  if (number !== undefined) {
+    from = type === 'AFTER_SEQUENCE_NUMBER' ? next(number) : number;
+    checkRetained(stream, now, from, await readLog(call, stream, from, 1));
+  } else if (seconds !== undefined) {
+    from = await findPositionAt(call, stream, now, Math.round(1000 * seconds));
+  } else if (type === 'LATEST') {
+    const revision = await call.retrying(() =>
+      call.cluster.changeLogs.findRevision(stream.log.keyspace, call.remaining),
     );
-  checkRetained(now, from);
-  return { ShardIterator: toIterator(now, StreamArn, type === 'AFTER_SEQUENCE_NUMBER' ? next(from) : from) };
+    from = positionAfter(revision, stream.info.events);
+  }
+  return { ShardIterator: toIterator(now, StreamArn, from) };
+}
+
+/** The position of the first retained change at or after a time. @throws DynamoDbError for one in the future */
+async function findPositionAt(call: Call, stream: Stream, now: number, atMs: number): Promise<string> {
+  const present = new ClusterTime(now).toDate();
+  if (atMs > present.getTime() + CLOCK_AHEAD_MS)
+    throw invalid(`The Timestamp is in the future: the time of the cluster is ${present.toISOString()}`);
+  const before = Math.max(revisionOfWallMs(Math.min(atMs, present.getTime())) - 1, stream.info.startRevision);
+  const { entries } = await readLog(call, stream, positionAfter(before), 1);
+  return entries.at(0)?.position ?? positionAfter(before, stream.info.events);
 }
 
 export async function getRecords(call: Call, json: unknown): Promise<object> {
@@ -144,30 +178,25 @@ export async function getRecords(call: Call, json: unknown): Promise<object> {
 
   // The state is read first: all entries up to its revision are then in the log.
   const stream = await openStream(call, streamArn);
-  const { table, log, info } = stream;
+  const { table, info } = stream;
   call.rights.permit('read', table.keyspace);
   const now = await readNow(call, table);
   if (new ClusterTime(now).msSince(new ClusterTime(Number(madeAt))) > ITERATOR_MS)
     throw new DynamoDbError('ExpiredIteratorException', 'The iterator has expired');
-  if (from !== '') checkRetained(now, from);
-  const { entries, isComplete } = await call.retrying(() =>
-    call.cluster.changeLogs.read(
-      { ...log, from, limit, bytesMax: PAGE_BYTES_MAX },
-      { ...call.remaining, tenant: call.rights.tenant.id },
-    ),
-  );
-  call.rights.spend({ rows: entries.length });
+  const page = await readLog(call, stream, from, limit);
+  if (from !== '') checkRetained(stream, now, from, page);
+  const { entries, isComplete } = page;
   const isAtEnd = isComplete && entries.length === 0;
   if (isAtEnd && info.state === 'failed')
     throw new DynamoDbError(
       'TrimmedDataAccessException',
       `The stream has lost the changes after this position (${info.failure})`,
     );
-  // Without entries the position advances too, so that it never looks older than the retention.
+  // Without entries the position advances too, so that an iterator from the trim horizon notices later gaps.
   const positions = [
     from,
     ...entries.slice(-1).map(({ position }) => next(position)),
-    isComplete ? positionAfter(info.revision) : '',
+    isComplete ? positionAfter(info.revision, info.events) : '',
   ];
   const position = positions.reduce((a, b) => (a > b ? a : b));
   return {
@@ -243,8 +272,21 @@ function readNow(call: Call, { keyspace }: Table): Promise<number> {
   return call.readRevision(keyspace.id, Uint8Array.of(0));
 }
 
-function checkRetained(now: number, position: string): void {
-  if (new ClusterTime(now).msSince(new ClusterTime(revisionAt(position))) <= CHANGE_LOG_RETENTION_MS) return;
+async function readLog(call: Call, { log }: Stream, from: string, limit: number): Promise<ChangeLogPage> {
+  const page = await call.retrying(() =>
+    call.cluster.changeLogs.read(
+      { ...log, from, limit, bytesMax: PAGE_BYTES_MAX },
+      { ...call.remaining, tenant: call.rights.tenant.id },
+    ),
+  );
+  call.rights.spend({ rows: page.entries.length });
+  return page;
+}
+
+/** @param page read from `position` */
+function checkRetained({ info }: Stream, now: number, position: string, { entries }: ChangeLogPage): void {
+  const ageMs = new ClusterTime(now).msSince(new ClusterTime(revisionAt(position)));
+  if (ageMs <= CHANGE_LOG_RETENTION_MS || !hasExpiredEntries(position, entries.at(0), info)) return;
   throw new DynamoDbError(
     'TrimmedDataAccessException',
     'The position is older than the records that the stream keeps',

@@ -1,51 +1,62 @@
 /** The definitions that `CreateTable` and `UpdateTable` ask for. Every function is pure, and throws a DynamoDbError. */
-import type { KeyAttribute, KeySchema } from '@holdfast/schema';
+import type { KeyAttribute } from '@holdfast/schema';
 import { z } from 'zod';
 import { DynamoDbError, invalid, invalidParameter, notFound } from '../errors.ts';
 import {
   GLOBAL_INDEXES_MAX,
+  INDEX_KEY_ATTRIBUTES_MAX,
   LOCAL_INDEXES_MAX,
   PROJECTED_ATTRIBUTES_MAX,
   TABLE_STREAMS_MAX,
   TAGS_MAX,
 } from '../limits.ts';
-import { attributeName, resourceName, tableName } from '../requests/shapes.ts';
-import {
-  type IndexDefinition,
-  type StreamDefinition,
-  type TableDefinition,
-  type Throughput,
-  VIEW_TYPES,
-} from './table.ts';
+import { attributeName, resourceName, readShape, tableName } from '../requests/shapes.ts';
+import { isObject } from '../values/attribute-value.ts';
+import type { KeySchema } from '../values/item-key.ts';
+import { type IndexDefinition, type StreamDefinition, type TableDefinition, VIEW_TYPES } from './table.ts';
+import { changeThroughput, throughputMembers } from './throughput.ts';
+
+/** Why members are refused, by their names. */
+const MISSING_FEATURES = [
+  [/^Vector/, 'Holdfast has no vector search.'],
+  [/^ResourcePolicy$/, 'Use the grants of API keys.'],
+  [/^(?:GlobalTable|Replica|MultiRegion|Disassociation)/, 'Holdfast has no global tables.'],
+] as const;
 
 const attributes = z
   .array(z.object({ AttributeName: attributeName, AttributeType: z.enum(['B', 'N', 'S']) }))
   .max(100);
-const keySchema = z
+const keyElements = z
   .array(z.object({ AttributeName: attributeName, KeyType: z.enum(['HASH', 'RANGE']) }))
-  .min(1)
-  .max(2);
-const throughput = z.object({ ReadCapacityUnits: z.int().min(0), WriteCapacityUnits: z.int().min(0) });
-const index = z.object({
+  .min(1);
+const keySchema = keyElements.max(2);
+const localIndex = z.object({
   IndexName: resourceName,
   KeySchema: keySchema,
   Projection: z.object({
     ProjectionType: z.enum(['ALL', 'INCLUDE', 'KEYS_ONLY']),
     NonKeyAttributes: z.array(attributeName).min(1).max(20).optional(),
   }),
-  ProvisionedThroughput: throughput.optional(),
+});
+const index = localIndex.extend({
+  KeySchema: keyElements.max(2 * INDEX_KEY_ATTRIBUTES_MAX),
+  ...throughputMembers,
 });
 const settings = {
   BillingMode: z.enum(['PROVISIONED', 'PAY_PER_REQUEST']).optional(),
-  ProvisionedThroughput: throughput.optional(),
+  ...throughputMembers,
   StreamSpecification: z
     .object({ StreamEnabled: z.boolean(), StreamViewType: z.enum(VIEW_TYPES).optional() })
     .optional(),
   DeletionProtectionEnabled: z.boolean().optional(),
   TableClass: z.enum(['STANDARD', 'STANDARD_INFREQUENT_ACCESS']).optional(),
-  SSESpecification: z.object({ Enabled: z.boolean().optional() }).optional(),
-  ResourcePolicy: z.unknown().optional(),
-  ReplicaUpdates: z.unknown().optional(),
+  SSESpecification: z
+    .object({
+      Enabled: z.boolean().optional(),
+      SSEType: z.enum(['AES256', 'KMS']).optional(),
+      KMSMasterKeyId: z.string().optional(),
+    })
+    .optional(),
 };
 export const tagsShape = z
   .array(z.object({ Key: z.string().min(1).max(128), Value: z.string().max(256) }))
@@ -54,14 +65,14 @@ export const createShape = z.object({
   TableName: resourceName,
   AttributeDefinitions: attributes,
   KeySchema: keySchema,
-  LocalSecondaryIndexes: z.array(index).max(LOCAL_INDEXES_MAX).optional(),
+  LocalSecondaryIndexes: z.array(localIndex).max(LOCAL_INDEXES_MAX).optional(),
   GlobalSecondaryIndexes: z.array(index).max(GLOBAL_INDEXES_MAX).optional(),
   Tags: tagsShape.default([]),
   ...settings,
 });
 const indexUpdate = z.object({
   Create: index.optional(),
-  Update: z.object({ IndexName: resourceName, ProvisionedThroughput: throughput.optional() }).optional(),
+  Update: z.object({ IndexName: resourceName, ...throughputMembers }).optional(),
   Delete: z.object({ IndexName: resourceName }).optional(),
 });
 export const updateShape = z.object({
@@ -77,6 +88,17 @@ export const updateShape = z.object({
 type Attributes = z.output<typeof attributes>;
 type Settings = z.output<z.ZodObject<typeof settings>>;
 
+/** Like `readShape`, but refuses every other member that asks for something, including those of future SDKs (ADR 0160). */
+export function readDefinition<S extends z.ZodObject>(shape: S, json: unknown): z.output<S> {
+  for (const [name, value] of Object.entries(isObject(json) ? json : {})) {
+    const isEmpty = Array.isArray(value) ? value.length === 0 : (value ?? false) === false;
+    if (isEmpty || Object.hasOwn(shape.shape, name)) continue;
+    const reason = MISSING_FEATURES.find(([names]) => names.test(name))?.[1] ?? 'Remove it from the request.';
+    throw invalid(`${name.slice(0, 100)} is not supported. ${reason}`);
+  }
+  return readShape(shape, json);
+}
+
 /** The definition without its stream, which needs the id of the keyspace: see {@link changeStream}. */
 export function defineTable(
   request: z.output<typeof createShape>,
@@ -88,7 +110,6 @@ export function defineTable(
     LocalSecondaryIndexes: local,
     GlobalSecondaryIndexes: global,
   } = request;
-  checkSupported(request);
   if (request.KeySchema.length > types.length)
     throw invalid('Invalid KeySchema: Some index key attribute have no definition');
   if (local?.length === 0 || global?.length === 0)
@@ -98,17 +119,19 @@ export function defineTable(
     name: request.TableName,
     id,
     createdAtMs: nowMs,
-    key: readKeySchema(request.KeySchema, types),
+    key: readKeySchema(request.KeySchema, types, false),
     indexes: [],
     nextSerial: 1,
-    throughput: readThroughput(request.ProvisionedThroughput, isOnDemand),
+    ...changeThroughput({}, request, isOnDemand, nowMs),
+    onDemandAtMs: isOnDemand ? nowMs : undefined,
     streams: [],
     tags: mergeTags([], request.Tags),
     isProtected: request.DeletionProtectionEnabled ?? false,
     tableClass: request.TableClass,
+    encryptionType: changeEncryption(undefined, request),
   };
-  for (const one of local ?? []) table = addIndex(table, one, types, false);
-  for (const one of global ?? []) table = addIndex(table, one, types, true);
+  for (const one of local ?? []) table = addIndex(table, one, types, false, nowMs);
+  for (const one of global ?? []) table = addIndex(table, one, types, true, nowMs);
   if (listKeyAttributes(table).length !== types.length)
     throw invalidParameter(
       'Number of attributes in KeySchema does not exactly match number of attributes defined in AttributeDefinitions',
@@ -116,14 +139,17 @@ export function defineTable(
   return table;
 }
 
-export function changeTable(before: TableDefinition, request: z.output<typeof updateShape>): TableDefinition {
+export function changeTable(
+  before: TableDefinition,
+  request: z.output<typeof updateShape>,
+  nowMs: number,
+): TableDefinition {
   const {
     AttributeDefinitions: types,
     GlobalSecondaryIndexUpdates: updates,
     BillingMode: mode,
     ProvisionedThroughput: units,
   } = request;
-  checkSupported(request);
   const names = Object.keys(settings) as (keyof Settings)[];
   const changes =
     names.filter((name) => request[name] !== undefined && name !== 'BillingMode').length + updates.length;
@@ -132,12 +158,12 @@ export function changeTable(before: TableDefinition, request: z.output<typeof up
       'At least one of ProvisionedThroughput, BillingMode, UpdateStreamEnabled or GlobalSecondaryIndexUpdates is required',
     );
   const isOnDemand = mode === undefined ? before.throughput === undefined : mode === 'PAY_PER_REQUEST';
-  const wanted = readThroughput(isOnDemand ? units : (units ?? before.throughput), isOnDemand);
+  const wanted = changeThroughput(before, request, isOnDemand, nowMs);
   if (
     changes === 1 &&
-    wanted !== undefined &&
+    !isOnDemand &&
     units !== undefined &&
-    JSON.stringify(wanted) === JSON.stringify(before.throughput)
+    JSON.stringify(wanted.throughput) === JSON.stringify(before.throughput)
   )
     throw invalid(
       'The provisioned throughput for the table will not change. The requested value equals the current value.',
@@ -148,28 +174,34 @@ export function changeTable(before: TableDefinition, request: z.output<typeof up
   }
   const table: TableDefinition = {
     ...before,
-    throughput: wanted,
-    indexes: before.indexes.map((one) => (isOnDemand ? { ...one, throughput: undefined } : one)),
+    ...wanted,
+    onDemandAtMs: isOnDemand && before.throughput !== undefined ? nowMs : before.onDemandAtMs,
+    indexes: before.indexes.map((one) =>
+      isOnDemand ? { ...one, throughput: undefined } : { ...one, onDemandThroughput: undefined },
+    ),
     isProtected: request.DeletionProtectionEnabled ?? before.isProtected,
     tableClass: request.TableClass ?? before.tableClass,
+    tableClassChangedAtMs: request.TableClass === undefined ? before.tableClassChangedAtMs : nowMs,
+    encryptionType: changeEncryption(before.encryptionType, request),
   };
-  return updates.reduce((changed, update) => changeIndex(changed, update, types), table);
+  return updates.reduce((changed, update) => changeIndex(changed, update, types, nowMs), table);
 }
 
 function changeIndex(
   table: TableDefinition,
   update: z.output<typeof indexUpdate>,
   types: Attributes,
+  nowMs: number,
 ): TableDefinition {
   const { Create: created, Update: changed, Delete: deleted } = update;
   if ([created, changed, deleted].filter((action) => action !== undefined).length !== 1)
     throw invalidParameter('A GlobalSecondaryIndexUpdate must have exactly one of Create, Update and Delete');
-  if (created !== undefined) return addIndex(table, created, types, true);
+  if (created !== undefined) return addIndex(table, created, types, true, nowMs);
   const name = (changed ?? deleted)?.IndexName;
   const old = table.indexes.find((one) => one.isGlobal && one.name === name);
   if (old === undefined) throw notFound(`Index ${name} for table ${table.name}`);
-  const units = changed && readThroughput(changed.ProvisionedThroughput, table.throughput === undefined);
-  const replacement = changed === undefined ? [] : [{ ...old, throughput: units }];
+  const units = changed && changeThroughput(old, changed, table.throughput === undefined, nowMs);
+  const replacement = changed === undefined ? [] : [{ ...old, ...units }];
   return { ...table, indexes: table.indexes.flatMap((one) => (one === old ? replacement : one)) };
 }
 
@@ -178,13 +210,14 @@ function addIndex(
   request: z.output<typeof index>,
   types: Attributes,
   isGlobal: boolean,
+  nowMs: number,
 ): TableDefinition {
   const { IndexName: name, Projection: projection } = request;
   if (!isGlobal && table.key.length === 1)
     throw invalidParameter(
       'Table KeySchema does not have a range key, which is required when specifying a LocalSecondaryIndex',
     );
-  const key = readKeySchema(request.KeySchema, types);
+  const key = readKeySchema(request.KeySchema, types, isGlobal);
   if (!isGlobal && (key.length === 1 || key[0].name !== table.key[0].name))
     throw invalidParameter(
       `Index KeySchema must have the hash key of the table and a range key for index: ${name}`,
@@ -196,16 +229,14 @@ function addIndex(
       `ProjectionType is ${projection.ProjectionType}, but NonKeyAttributes is ${state}`,
     );
   }
-  const units = isGlobal
-    ? readThroughput(request.ProvisionedThroughput, table.throughput === undefined)
-    : undefined;
+  const units = isGlobal ? changeThroughput({}, request, table.throughput === undefined, nowMs) : undefined;
   const added: IndexDefinition = {
     name,
     serial: table.nextSerial,
     isGlobal,
     key,
     projection,
-    throughput: units,
+    ...units,
   };
   const indexes = [...table.indexes, added];
   if (indexes.filter((one) => one.isGlobal).length > GLOBAL_INDEXES_MAX)
@@ -260,46 +291,44 @@ export function listKeyAttributes(table: TableDefinition): readonly KeyAttribute
   ];
 }
 
-function readKeySchema(elements: z.output<typeof keySchema>, types: Attributes): KeySchema {
+function readKeySchema(
+  elements: z.output<typeof keySchema>,
+  types: Attributes,
+  isOfGlobalIndex: boolean,
+): KeySchema {
   const [first, second] = elements;
   if (first.KeyType !== 'HASH')
     throw invalid('Invalid KeySchema: The first KeySchemaElement is not a HASH key type');
-  if (second?.KeyType === 'HASH')
+  if (!isOfGlobalIndex && second?.KeyType === 'HASH')
     throw invalid('Invalid KeySchema: The second KeySchemaElement is not a RANGE key type');
-  if (first.AttributeName === second?.AttributeName)
+  const hashes = elements.filter(({ KeyType }) => KeyType === 'HASH').length;
+  if (elements.slice(hashes).some(({ KeyType }) => KeyType === 'HASH'))
+    throw invalid('Invalid KeySchema: All HASH key types must precede the RANGE key types');
+  if (Math.max(hashes, elements.length - hashes) > INDEX_KEY_ATTRIBUTES_MAX)
+    throw invalid(
+      `Invalid KeySchema: An index has at most ${INDEX_KEY_ATTRIBUTES_MAX} attributes of each key type`,
+    );
+  if (new Set(elements.map(({ AttributeName }) => AttributeName)).size < elements.length)
     throw invalid('Both the Hash Key and the Range Key element in the KeySchema have the same name');
-  return elements.map(({ AttributeName: name }) => {
+  return elements.map(({ AttributeName: name, KeyType }, position) => {
     const type = types.find((one) => one.AttributeName === name)?.AttributeType;
     if (type === undefined)
       throw invalidParameter(
         `Some index key attributes are not defined in AttributeDefinitions. Keys: [${name}]`,
       );
-    return { name, type };
+    return position > 0 && KeyType === 'HASH' ? { name, type, extendsPartition: true } : { name, type };
   });
 }
 
-/** Some clients send zeros where there is no throughput. */
-function readThroughput(given: Throughput | undefined, isOnDemand: boolean): Throughput | undefined {
-  const units = [given?.ReadCapacityUnits ?? 0, given?.WriteCapacityUnits ?? 0];
-  if (isOnDemand && units.some((count) => count > 0))
-    throw invalidParameter(
-      'Neither ReadCapacityUnits nor WriteCapacityUnits can be specified when BillingMode is PAY_PER_REQUEST',
+function changeEncryption(
+  before: TableDefinition['encryptionType'],
+  { SSESpecification: wanted }: Settings,
+): TableDefinition['encryptionType'] {
+  if (wanted === undefined) return before;
+  const { Enabled: isEnabled, SSEType: type, KMSMasterKeyId: key = '' } = wanted;
+  if (key !== '')
+    throw invalid(
+      'KMSMasterKeyId is not supported. All tables are encrypted with the master keys of the data nodes, which HOLDFAST_ENCRYPTION_KEY_COMMAND can read from a KMS.',
     );
-  if (!isOnDemand && units.includes(0))
-    throw invalidParameter(
-      'ReadCapacityUnits and WriteCapacityUnits must both be specified when BillingMode is PROVISIONED',
-    );
-  return isOnDemand ? undefined : given;
-}
-
-/** Accepting one of these would promise a protection that the table does not get. */
-function checkSupported({
-  SSESpecification: encryption,
-  ResourcePolicy: policy,
-  ReplicaUpdates: replicas,
-}: Settings): void {
-  if (encryption?.Enabled === true)
-    throw invalid('Keys of AWS KMS are not supported. Encryption at rest is a setting of the cluster.');
-  if (policy !== undefined) throw invalid('Resource policies are not supported. Use the grants of API keys.');
-  if (replicas !== undefined) throw invalid('Global tables are not supported.');
+  return (isEnabled ?? type !== undefined) ? (type ?? 'AES256') : undefined;
 }

@@ -1,7 +1,9 @@
-import type { KeySchema } from '@holdfast/schema';
 import type { DataSize } from '@holdfast/wire';
+import { toSeconds } from '../requests/shapes.ts';
+import { type KeySchema, keyTypeAt } from '../values/item-key.ts';
 import { listKeyAttributes } from './definition.ts';
-import type { Table, Throughput } from './table.ts';
+import type { Table } from './table.ts';
+import { describeThroughput } from './throughput.ts';
 
 export interface TableState {
   readonly status: 'ACTIVE' | 'DELETING';
@@ -9,10 +11,12 @@ export interface TableState {
   readonly building?: ReadonlySet<number>;
   /** An estimate of the items. Default: none are reported. */
   readonly size?: DataSize | undefined;
+  /** Encryption was requested for the table, and the cluster has it. */
+  readonly isEncrypted?: boolean;
 }
 
 export function describeKeySchema(schema: KeySchema): readonly object[] {
-  return schema.map(({ name }, i) => ({ AttributeName: name, KeyType: i === 0 ? 'HASH' : 'RANGE' }));
+  return schema.map(({ name }, i) => ({ AttributeName: name, KeyType: keyTypeAt(schema, i) }));
 }
 
 export function toStreamArn(table: Table, region: string, label: string): string {
@@ -20,13 +24,17 @@ export function toStreamArn(table: Table, region: string, label: string): string
 }
 
 /** The API defines the counts and sizes as figures that lag by hours. Those of indexes are always 0 here. */
-export function describeTable(table: Table, region: string, { status, building, size }: TableState): object {
+export function describeTable(
+  table: Table,
+  region: string,
+  { status, building, size, isEncrypted }: TableState,
+): object {
   const { definition, enabledStream } = table;
   const label = table.streams.at(-1)?.label;
   const describeIndexes = (isGlobal: boolean): readonly object[] | undefined => {
     const indexes = definition.indexes.filter((index) => index.isGlobal === isGlobal);
     if (indexes.length === 0) return undefined;
-    return indexes.map(({ name, serial, key, projection, throughput }) => ({
+    return indexes.map(({ name, serial, key, projection, ...settings }) => ({
       IndexName: name,
       IndexArn: `${table.arn(region)}/index/${name}`,
       KeySchema: describeKeySchema(key),
@@ -37,7 +45,7 @@ export function describeTable(table: Table, region: string, { status, building, 
         ...(building?.has(serial) === true
           ? { IndexStatus: 'CREATING', Backfilling: true }
           : { IndexStatus: status }),
-        ProvisionedThroughput: describeThroughput(throughput),
+        ...describeThroughput(settings, building?.has(serial) === true ? 'CREATING' : status),
       }),
     }));
   };
@@ -54,8 +62,9 @@ export function describeTable(table: Table, region: string, { status, building, 
     KeySchema: describeKeySchema(definition.key),
     BillingModeSummary: {
       BillingMode: definition.throughput === undefined ? 'PAY_PER_REQUEST' : 'PROVISIONED',
+      LastUpdateToPayPerRequestDateTime: toSeconds(definition.onDemandAtMs),
     },
-    ProvisionedThroughput: describeThroughput(definition.throughput),
+    ...describeThroughput(definition, status),
     ItemCount: size?.rows ?? 0,
     TableSizeBytes: size?.bytes ?? 0,
     LocalSecondaryIndexes: describeIndexes(false),
@@ -64,10 +73,11 @@ export function describeTable(table: Table, region: string, { status, building, 
     LatestStreamLabel: label,
     LatestStreamArn: label && toStreamArn(table, region, label),
     DeletionProtectionEnabled: definition.isProtected,
-    TableClassSummary: definition.tableClass && { TableClass: definition.tableClass },
+    TableClassSummary: definition.tableClass && {
+      TableClass: definition.tableClass,
+      LastUpdateDateTime: toSeconds(definition.tableClassChangedAtMs),
+    },
+    SSEDescription:
+      isEncrypted === true ? { Status: 'ENABLED', SSEType: definition.encryptionType } : undefined,
   };
-}
-
-function describeThroughput(throughput: Throughput | undefined): object {
-  return { NumberOfDecreasesToday: 0, ReadCapacityUnits: 0, WriteCapacityUnits: 0, ...throughput };
 }

@@ -13,10 +13,12 @@ import {
   createShape,
   defineTable,
   mergeTags,
+  readDefinition,
   tagsShape,
   updateShape,
 } from './definition.ts';
 import { describeTable } from './description.ts';
+import { describeRecovery, isTableEncrypted, requireEncryption, requireRecovery } from './protections.ts';
 import { reconcile, reconcileStreams } from './reconcile.ts';
 import { ACCOUNT, Table, type TableDefinition, toKeyspaceName } from './table.ts';
 import { STALE_MS } from './table-cache.ts';
@@ -32,7 +34,15 @@ const listShape = z.object({
 const ttlShape = named.extend({
   TimeToLiveSpecification: z.object({ Enabled: z.boolean(), AttributeName: attributeName }),
 });
+const RECOVERY_DAYS = 35;
+const recoveryShape = named.extend({
+  PointInTimeRecoverySpecification: z.object({
+    PointInTimeRecoveryEnabled: z.boolean(),
+    RecoveryPeriodInDays: z.int().min(1).max(RECOVERY_DAYS).default(RECOVERY_DAYS),
+  }),
+});
 const resource = z.object({ ResourceArn: z.string().min(1).max(1283) });
+const listTagsShape = resource.extend({ NextToken: z.string().default('') });
 const tagShape = resource.extend({ Tags: tagsShape });
 const untagShape = resource.extend({ TagKeys: z.array(z.string().min(1).max(128)).max(TAGS_MAX) });
 
@@ -40,7 +50,7 @@ const untagShape = resource.extend({ TagKeys: z.array(z.string().min(1).max(128)
 export async function createTable(call: Call, json: unknown): Promise<object> {
   if (isObject(json) && json['TableName'] === undefined)
     throw invalid("The parameter 'TableName' is required but was not present in the request");
-  const request = readShape(createShape, json);
+  const request = readDefinition(createShape, json);
   const nowMs = call.clock.wallMs();
   // A retry has the same id, and so recognizes its table.
   const id = toHex(call.toKey(call.identify(), 0)).replace(
@@ -55,6 +65,8 @@ export async function createTable(call: Call, json: unknown): Promise<object> {
   withStream(0);
   const keyspace = toKeyspaceName(definition.name);
   call.rights.permitCreation(keyspace);
+  const isEncrypted = definition.encryptionType !== undefined;
+  if (isEncrypted) await requireEncryption(call);
   if (!call.rights.isClusterAdministrator && (await listVisible(call)).length >= CALLER_TABLES_MAX)
     throw new DynamoDbError(
       'LimitExceededException',
@@ -76,7 +88,7 @@ export async function createTable(call: Call, json: unknown): Promise<object> {
   if (table?.definition.id !== id)
     throw new DynamoDbError('ResourceInUseException', `Table already exists: ${definition.name}`);
   await reconcileOrUndo(call, table, () => call.cluster.keyspaceAdmin.delete(keyspace, call.remaining));
-  return { TableDescription: describeTable(table, call.region, { status: 'ACTIVE' }) };
+  return { TableDescription: describeTable(table, call.region, { status: 'ACTIVE', isEncrypted }) };
 }
 
 /** It also completes a change whose gateway has failed. */
@@ -90,7 +102,8 @@ export async function readTable(call: Call, json: unknown): Promise<object> {
   };
   const info = call.rights.mayReadAll(table.keyspace) ? await call.retrying(describe) : undefined;
   const size = info?.id === table.keyspace.id ? info.size : undefined;
-  return { Table: describeTable(table, call.region, { status: 'ACTIVE', building, size }) };
+  const isEncrypted = await isTableEncrypted(call, table);
+  return { Table: describeTable(table, call.region, { status: 'ACTIVE', building, size, isEncrypted }) };
 }
 
 export async function listTables(call: Call, json: unknown): Promise<object> {
@@ -111,16 +124,21 @@ export async function listVisible(call: Call): Promise<readonly Table[]> {
 }
 
 export async function updateTable(call: Call, json: unknown): Promise<object> {
-  const request = readShape(updateShape, json);
-  const { table, building } = await change(call, request.TableName, ({ definition, keyspace }) =>
-    changeStream(
-      changeTable(definition, request),
+  const request = readDefinition(updateShape, json);
+  const { table, building } = await change(call, request.TableName, async ({ definition, keyspace }) => {
+    const nowMs = call.clock.wallMs();
+    const changed = changeTable(definition, request, nowMs);
+    if (request.SSESpecification !== undefined && changed.encryptionType !== undefined)
+      await requireEncryption(call);
+    return changeStream(
+      changed,
       request.StreamSpecification,
       { keyspaceId: keyspace.id, owner: call.rights.owner },
-      call.clock.wallMs(),
-    ),
-  );
-  return { TableDescription: describeTable(table, call.region, { status: 'ACTIVE', building }) };
+      nowMs,
+    );
+  });
+  const isEncrypted = await isTableEncrypted(call, table);
+  return { TableDescription: describeTable(table, call.region, { status: 'ACTIVE', building, isEncrypted }) };
 }
 
 export async function deleteTable(call: Call, json: unknown): Promise<object> {
@@ -189,17 +207,24 @@ export async function untagResource(call: Call, json: unknown): Promise<object> 
 }
 
 export async function listTagsOfResource(call: Call, json: unknown): Promise<object> {
-  const name = toTableName(readShape(resource, json).ResourceArn);
+  const { ResourceArn, NextToken } = readShape(listTagsShape, json);
+  if (NextToken !== '') throw invalid('Invalid NextToken: the first page has all tags');
+  const name = toTableName(ResourceArn);
   return { Tags: (await call.read(name)).definition.tags };
 }
 
-/** Terraform and its relatives ask for this whenever they read a table. */
 export async function describeContinuousBackups(call: Call, json: unknown): Promise<object> {
-  await call.read(readShape(named, json).TableName);
-  const PointInTimeRecoveryDescription = { PointInTimeRecoveryStatus: 'DISABLED' };
-  return {
-    ContinuousBackupsDescription: { ContinuousBackupsStatus: 'DISABLED', PointInTimeRecoveryDescription },
-  };
+  return describeRecovery(call, await call.read(readShape(named, json).TableName));
+}
+
+export async function updateContinuousBackups(call: Call, json: unknown): Promise<object> {
+  const { TableName, PointInTimeRecoverySpecification: wanted } = readShape(recoveryShape, json);
+  const { table } = await change(call, TableName, async ({ definition }) => {
+    if (!wanted.PointInTimeRecoveryEnabled) return { ...definition, recoveryDays: undefined };
+    await requireRecovery(call);
+    return { ...definition, recoveryDays: wanted.RecoveryPeriodInDays };
+  });
+  return describeRecovery(call, table);
 }
 
 /**
@@ -249,7 +274,7 @@ function toTableName(arn: string): string {
 async function change(
   call: Call,
   name: string,
-  decide: (table: Table) => TableDefinition,
+  decide: (table: Table) => TableDefinition | Promise<TableDefinition>,
 ): Promise<{ readonly table: Table; readonly building: ReadonlySet<number> }> {
   const { keyspaceAdmin } = call.cluster;
   const { id } = await findTarget(call, name);
@@ -269,7 +294,7 @@ async function change(
     await reconcileStreams(call, before).catch((error: unknown) => {
       if (!hasCode(error, 'HF_QUOTA_EXCEEDED')) throw error;
     });
-    const wanted = { ...decide(before), calls: [...calls, own].slice(-REMEMBERED_CALLS) };
+    const wanted = { ...(await decide(before)), calls: [...calls, own].slice(-REMEMBERED_CALLS) };
     const revision = await keyspaceAdmin.changeTable(keyspace.name, before.revision, wanted, call.remaining);
     if (revision !== undefined) {
       const table = await call.read(name);

@@ -2,22 +2,16 @@ import { hash } from 'node:crypto';
 import { isKeyspaceName, type Owner } from '@holdfast/catalog';
 import type { KeyspaceInfo } from '@holdfast/client';
 import { decodeUtf8, type KeyspaceId } from '@holdfast/io';
-import type { KeySchema } from '@holdfast/schema';
 import { isJsonType, isStagingKeyspace } from '@holdfast/wire';
 import type { Item } from '../values/attribute-value.ts';
 import { decodeItem } from '../values/document.ts';
-import { encodeKey, hasKey } from '../values/item-key.ts';
+import { encodeKey, hasKey, type KeySchema } from '../values/item-key.ts';
+import type { ThroughputSettings } from './throughput.ts';
 
 /** The account in every ARN. */
 export const ACCOUNT = '123456789012';
 
-/** It is stored and reported, and limits nothing. */
-export interface Throughput {
-  readonly ReadCapacityUnits: number;
-  readonly WriteCapacityUnits: number;
-}
-
-export interface IndexDefinition {
+export interface IndexDefinition extends ThroughputSettings {
   readonly name: string;
   /** Never used again in its table. It names the index of the keyspace. */
   readonly serial: number;
@@ -27,7 +21,6 @@ export interface IndexDefinition {
     readonly ProjectionType: 'ALL' | 'KEYS_ONLY' | 'INCLUDE';
     readonly NonKeyAttributes?: readonly string[] | undefined;
   };
-  readonly throughput?: Throughput | undefined;
 }
 
 export const VIEW_TYPES = ['NEW_IMAGE', 'OLD_IMAGE', 'NEW_AND_OLD_IMAGES', 'KEYS_ONLY'] as const;
@@ -44,7 +37,7 @@ export interface StreamDefinition {
 }
 
 /** The member `table` of the record of a keyspace. It is the wanted state, from which the indexes and change logs follow. */
-export interface TableDefinition {
+export interface TableDefinition extends ThroughputSettings {
   readonly name: string;
   /** A UUID. */
   readonly id: string;
@@ -53,8 +46,8 @@ export interface TableDefinition {
   readonly indexes: readonly IndexDefinition[];
   /** The serial of the next index. */
   readonly nextSerial: number;
-  /** Undefined: `PAY_PER_REQUEST`. */
-  readonly throughput?: Throughput | undefined;
+  /** When the billing mode last became `PAY_PER_REQUEST`. */
+  readonly onDemandAtMs?: number | undefined;
   /** The attribute with the time at which an item expires, and the serial of its index. */
   readonly ttl?: { readonly attribute: string; readonly serial: number } | undefined;
   /** From the oldest to the latest. */
@@ -62,6 +55,11 @@ export interface TableDefinition {
   readonly tags: readonly { readonly Key: string; readonly Value: string }[];
   readonly isProtected: boolean;
   readonly tableClass?: string | undefined;
+  readonly tableClassChangedAtMs?: number | undefined;
+  /** Present if encryption was requested. Whether the table has it depends on the cluster: see `protections.ts`. */
+  readonly encryptionType?: 'AES256' | 'KMS' | undefined;
+  /** Present if point-in-time recovery was requested, which also depends on the cluster. */
+  readonly recoveryDays?: number | undefined;
   /** Digests of the latest calls that have changed it. */
   readonly calls?: readonly string[] | undefined;
 }

@@ -3,7 +3,7 @@ import {
   formatPartitionKey,
   formatRowKey,
   formatSortKey,
-  type KeySchema,
+  type KeyAttribute,
   type KeyValue,
   PARTITION_KEY_BYTES_MAX,
   SORT_KEY_BYTES_MAX,
@@ -11,6 +11,18 @@ import {
 import { invalid, invalidParameter } from '../errors.ts';
 import { createItem, type Item, sizeOfValue, toBytes, typeOf, type Value } from './attribute-value.ts';
 import { isValidNumber } from './number.ts';
+
+/** The attributes of the partition key, followed by those of the sort key. Only a global index can have several of either. */
+export type KeySchema = readonly (KeyAttribute & {
+  /** It belongs to the partition key, although it is not the first attribute. */
+  readonly extendsPartition?: true;
+})[];
+
+export type KeyType = 'HASH' | 'RANGE';
+
+export function keyTypeAt(schema: KeySchema, position: number): KeyType {
+  return position === 0 || schema[position].extendsPartition === true ? 'HASH' : 'RANGE';
+}
 
 function toKeyValue(value: Value): KeyValue {
   if (value.S !== undefined) return { type: 'S', text: value.S };
@@ -42,7 +54,8 @@ export function pickKey(schema: KeySchema, item: Item): Item {
 export function hasKey(schema: KeySchema, item: Item): boolean {
   return schema.every(({ name, type }, position) => {
     const value = item[name];
-    if (value?.[type] === undefined || findSizeProblem(value, position) !== undefined) return false;
+    if (value?.[type] === undefined || findSizeProblem(value, keyTypeAt(schema, position)) !== undefined)
+      return false;
     return value.N === undefined ? value.S?.isWellFormed() !== false : isValidNumber(value.N);
   });
 }
@@ -62,7 +75,7 @@ export function checkItemKey(schema: KeySchema, item: Item): void {
     if (value === undefined) throw invalidParameter(`Missing the key ${name} in the item`);
     if (value[type] === undefined)
       throw invalidParameter(`Type mismatch for key ${name} expected: ${type} actual: ${typeOf(value)}`);
-    checkKeySize(name, value, position);
+    checkKeySize(name, value, keyTypeAt(schema, position));
   }
 }
 
@@ -75,32 +88,32 @@ export function checkIndexKey(index: string, schema: KeySchema, item: Item): voi
       const types = `Expected: ${type} Actual: ${typeOf(value)}`;
       throw invalidParameter(`Type mismatch for Index Key ${name} ${types} IndexName: ${index}`);
     }
-    if (findSizeProblem(value, position) === 'empty') {
+    if (findSizeProblem(value, keyTypeAt(schema, position)) === 'empty') {
       const problem = `A value specified for a secondary index key is not supported. ${describeEmpty(value)}`;
       throw invalid(`${NOT_VALID} ${problem} IndexName: ${index}, IndexKey: ${name}`);
     }
-    checkKeySize(name, value, position);
+    checkKeySize(name, value, keyTypeAt(schema, position));
   }
 }
 
 const NOT_VALID = 'One or more parameter values are not valid.';
 
-/** @param position 0 for a partition key, 1 for a sort key @throws DynamoDbError */
-export function checkKeySize(name: string, value: Value, position: number): void {
-  const problem = findSizeProblem(value, position);
+/** @throws DynamoDbError */
+export function checkKeySize(name: string, value: Value, keyType: KeyType): void {
+  const problem = findSizeProblem(value, keyType);
   if (problem === 'empty') throw invalid(`${NOT_VALID} ${describeEmpty(value)} Key: ${name}`);
   if (problem === undefined) return;
   throw invalidParameter(
-    position === 0
+    keyType === 'HASH'
       ? `Size of hashkey has exceeded the maximum size limit of ${PARTITION_KEY_BYTES_MAX} bytes`
       : `Aggregated size of all range keys has exceeded the size limit of ${SORT_KEY_BYTES_MAX} bytes`,
   );
 }
 
-function findSizeProblem(value: Value, position: number): 'empty' | 'long' | undefined {
+function findSizeProblem(value: Value, keyType: KeyType): 'empty' | 'long' | undefined {
   const size = sizeOfValue(value);
   if (size === 0) return 'empty';
-  return size > (position === 0 ? PARTITION_KEY_BYTES_MAX : SORT_KEY_BYTES_MAX) ? 'long' : undefined;
+  return size > (keyType === 'HASH' ? PARTITION_KEY_BYTES_MAX : SORT_KEY_BYTES_MAX) ? 'long' : undefined;
 }
 
 function describeEmpty({ S }: Value): string {

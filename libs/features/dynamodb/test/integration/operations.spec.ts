@@ -92,3 +92,25 @@ it('applies all of a transaction or nothing, and reads several items at once', a
     items: [Key],
   });
 });
+
+it('accepts KeyConditions beside every expression but its successor', async () => {
+  const query = {
+    KeyConditions: { id: { ComparisonOperator: 'EQ', AttributeValueList: [{ S: 'a' }] } },
+    FilterExpression: 'even = :t',
+    ProjectionExpression: 'n',
+    ExpressionAttributeValues: { ':t': { BOOL: true } },
+  };
+  expect(toNumbers(await tables.readAll('Query', query))).toEqual([2, 10]);
+  await expect(tables.send('Query', { ...query, KeyConditionExpression: 'id = :t' })).rejects.toThrow(
+    'Can not use both',
+  );
+});
+
+it('reports write units for a transaction, and read units for its repetition', async () => {
+  const TransactItems = [{ Put: { TableName: 'items', Item: toKey('charged') } }];
+  const request = { TransactItems, ClientRequestToken: 'charged', ReturnConsumedCapacity: 'TOTAL' };
+  for (const kind of ['WriteCapacityUnits', 'ReadCapacityUnits'])
+    expect(await tables.send('TransactWriteItems', request)).toEqual({
+      ConsumedCapacity: [{ TableName: 'items', CapacityUnits: 2, [kind]: 2 }],
+    });
+});

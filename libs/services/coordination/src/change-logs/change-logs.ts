@@ -40,7 +40,7 @@ export interface ChangeLogName {
   readonly name: string;
 }
 
-export interface ChangeLogInfo extends Pick<FeedCheckpoint, 'startRevision' | 'revision'> {
+export interface ChangeLogInfo extends Pick<FeedCheckpoint, 'startRevision' | 'revision' | 'events'> {
   readonly name: string;
   /** `ending`: it still lacks changes from before its end. `failed`: it lacks later changes, for the reason in `failure`. */
   readonly state: 'running' | 'ending' | 'ended' | 'failed';
@@ -158,7 +158,14 @@ function toInfo({
 }: ProducerRecord<FollowedChanges, FeedCheckpoint>): ChangeLogInfo {
   const activity = definition.endRevision === undefined ? 'running' : 'ending';
   const state = failure === undefined ? activity : failure === 'ended' ? failure : 'failed';
-  return { name, state, failure, startRevision: checkpoint.startRevision, revision: checkpoint.revision };
+  return {
+    name,
+    state,
+    failure,
+    startRevision: checkpoint.startRevision,
+    revision: checkpoint.revision,
+    events: checkpoint.events,
+  };
 }
 
 async function readEntries(

@@ -36,9 +36,32 @@ export interface ChangeLogEntry extends Pick<FeedEvent, 'type' | 'key'> {
 /** The type of the event, the key, and for each value its content type and its length. Bytes are hexadecimal. */
 type Head = readonly [FeedEvent['type'], string, ...(readonly [string, number] | null)[]];
 
-/** Above the positions of all changes up to this revision, and not above any later one. */
-export function positionAfter(revision: number): string {
-  return toPosition(revision + 1, 0);
+/**
+ * Above the positions of all changes up to this revision, and not above any later one.
+ *
+ * @param events so many entries are known to precede it
+ */
+export function positionAfter(revision: number, events = 0): string {
+  return toPosition(revision + 1, events);
+}
+
+/**
+ * Whether entries at or after an old position have expired. Events are numbered without gaps, so this needs no record of expiries.
+ *
+ * @param first the first entry from that position that still exists
+ * @param checkpoint of the log, read before `first`
+ */
+export function hasExpiredEntries(
+  position: string,
+  first: ChangeLogEntry | undefined,
+  checkpoint: { readonly revision: number; readonly events: number },
+): boolean {
+  if (position >= positionAfter(checkpoint.revision, checkpoint.events)) return false;
+  return eventAt(position) < (first === undefined ? checkpoint.events : eventAt(first.position));
+}
+
+function eventAt(position: string): number {
+  return Number(position.slice(REVISION_DIGITS));
 }
 
 export function revisionAt(position: string): number {

@@ -32,7 +32,7 @@ import { DEPENDENCIES, type Dependencies } from './core/dependencies.ts';
 import { Exchanges } from './core/exchange/exchanges.ts';
 import { LongWork } from './core/exchange/long-work.ts';
 import { KEY_ROUTE } from './rest/keys/key-target.ts';
-import { SignatureGate } from './dynamodb/signature-gate.ts';
+import { routeRootRequest, SignatureGate } from './dynamodb/signature-gate.ts';
 
 /**
  * Creates the HTTP application, without listening.
@@ -46,7 +46,7 @@ export async function createGatewayApp(
   const options: FastifyHttpOptions<Server> = {
     ...httpEdgeOptions(),
     bodyLimit: VALUE_BYTES_MAX,
-    rewriteUrl: takeTokenFromAddress,
+    rewriteUrl: (request) => routeRootRequest(request) ?? takeTokenFromAddress(request),
     frameworkErrors: (error, request, reply) => replyProblem(reply, errorAtRoute(error, request, reply)),
   };
   const adapter = new FastifyAdapter({ ...options, skipMiddie: true });

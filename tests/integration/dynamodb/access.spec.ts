@@ -2,6 +2,7 @@ import type { DynamoDB } from '@aws-sdk/client-dynamodb';
 import { DynamoDBStreams } from '@aws-sdk/client-dynamodb-streams';
 import { until } from '@holdfast/launcher';
 import { NodeHttp2Handler } from '@smithy/node-http-handler';
+import aws4 from 'aws4';
 import { beforeAll, expect, it, onTestFinished } from 'vitest';
 import { sharedProcess, type LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { command } from '../../framework/command.ts';
@@ -118,23 +119,20 @@ it('shows the records of a stream only to callers who may read the whole table',
     StreamSpecification: { StreamEnabled: true, StreamViewType: 'NEW_IMAGE' },
   });
   const StreamArn = TableDescription?.LatestStreamArn;
-  const read = async (prefix: string): Promise<unknown> => {
+  const connect = async (prefix: string): Promise<DynamoDBStreams> => {
     const { region, credentials } = (await createKey([{ role: 'read', keyspace: TableName, prefix }])).sdk
       .config;
     const streams = new DynamoDBStreams({ endpoint: `${cluster.gatewayUrl}/dynamodb`, region, credentials });
     onTestFinished(() => streams.destroy());
-    const ShardId = (await streams.describeStream({ StreamArn })).StreamDescription?.Shards?.[0].ShardId;
-    const { ShardIterator } = await streams.getShardIterator({
-      StreamArn,
-      ShardId,
-      ShardIteratorType: 'TRIM_HORIZON',
-    });
-    return streams.getRecords({ ShardIterator });
+    return streams;
   };
-  expect([await findError(read('')), await findError(read('ada#'))]).toEqual([
-    'none',
-    'AccessDeniedException',
-  ]);
+  const [whole, part] = [await connect(''), await connect('ada#')];
+  const ShardId = (await part.describeStream({ StreamArn })).StreamDescription?.Shards?.[0].ShardId;
+  const start = { StreamArn, ShardId, ShardIteratorType: 'TRIM_HORIZON' } as const;
+  const { ShardIterator } = await whole.getShardIterator(start);
+  await whole.getRecords({ ShardIterator });
+  expect(await findError(part.getShardIterator(start))).toBe('AccessDeniedException');
+  expect(await findError(part.getRecords({ ShardIterator }))).toBe('AccessDeniedException');
 });
 
 it('records who has enabled a stream, and lists it when that key is revoked', async () => {
@@ -222,6 +220,43 @@ it('verifies signatures over HTTP/2', async () => {
     expect(
       await findError((await connect({ credentials: { ...credentials, ...changes } })).listTables()),
     ).toBe(error);
+});
+
+it.each([1, 2])(
+  'serves the API at the root path over HTTP/%i, and names that address as its endpoint',
+  async (version) => {
+    const connect = (config = {}): Promise<DynamoDB> =>
+      connectRoot({
+        endpoint: cluster.gatewayUrl,
+        ...(version === 2 && { requestHandler: new NodeHttp2Handler() }),
+        ...config,
+      });
+    const sdk = await connect();
+    expect((await sdk.describeEndpoints()).Endpoints).toEqual([
+      { Address: new URL(cluster.gatewayUrl).host, CachePeriodInMinutes: 1440 },
+    ]);
+    const credentials = { ...(await sdk.config.credentials()), secretAccessKey: 'wrong' };
+    expect(await findError((await connect({ credentials })).listTables())).toBe('InvalidSignatureException');
+    expect((await fetch(cluster.gatewayUrl, { method: 'POST' })).status).toBe(404);
+  },
+);
+
+it('accepts a signature for its host without the port, but not for another host', async () => {
+  const credentials = await (await connectRoot()).config.credentials();
+  const send = async (host: string): Promise<string> => {
+    const request = { method: 'POST', body: '{}' };
+    const fields = {
+      'content-type': 'application/x-amz-json-1.0',
+      'x-amz-target': 'DynamoDB_20120810.ListTables',
+    };
+    const { headers } = aws4.sign({ ...request, host, service: 'dynamodb', headers: fields }, credentials);
+    // `fetch` replaces the signed host by that of the URL.
+    return (
+      await fetch(cluster.gatewayUrl, { ...request, headers: headers as Record<string, string> })
+    ).text();
+  };
+  expect(await send(new URL(cluster.gatewayUrl).hostname)).toContain('TableNames');
+  expect(await send('other')).toContain('InvalidSignatureException');
 });
 
 it('lets an SDK with a wrong clock correct it', async () => {

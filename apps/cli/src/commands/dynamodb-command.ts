@@ -1,4 +1,4 @@
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, openGateway, resolveHttpTarget } from '../connection.ts';
 import type { Output } from '../output.ts';
@@ -8,6 +8,7 @@ const REGION_DEFAULT = 'us-east-1';
 
 interface EnvOptions extends ConnectionOptions {
   readonly name?: string;
+  readonly prefix?: string;
 }
 
 /** `dynamodb env` and `dynamodb credential`. */
@@ -18,6 +19,11 @@ export function addDynamoDbCommand(program: Command, output: Output): void {
     .option(
       '--name <name>',
       'of the credential; the same token and name get the same one until it is revoked',
+    )
+    .option(
+      '--prefix <text>',
+      'put this before the name of each variable, so that the credentials for other services of AWS stay in place',
+      parsePrefix,
     )
     .action((options: EnvOptions) => printEnvironment(options, output));
 
@@ -53,6 +59,13 @@ export function addDynamoDbCommand(program: Command, output: Output): void {
     });
 }
 
+function parsePrefix(text: string): string {
+  if (/^[A-Za-z_]\w{0,63}$/.test(text)) return text;
+  throw new InvalidArgumentError(
+    'Use up to 64 letters, digits and underscores, and do not begin with a digit.',
+  );
+}
+
 async function printEnvironment(options: EnvOptions, output: Output): Promise<void> {
   const target = resolveHttpTarget(options);
   await using gateway = await openGateway(options);
@@ -68,8 +81,9 @@ async function printEnvironment(options: EnvOptions, output: Output): Promise<vo
     AWS_REGION: region,
     AWS_DEFAULT_REGION: region,
   };
-  if (options.json === true) output.json(variables);
-  else
-    for (const [name, value] of Object.entries(variables))
-      output.line(`export ${name}='${value.replaceAll("'", "'\\''")}'`);
+  const entries = Object.entries(variables).map(
+    ([name, value]) => [`${options.prefix ?? ''}${name}`, value] as const,
+  );
+  if (options.json === true) output.json(Object.fromEntries(entries));
+  else for (const [name, value] of entries) output.line(`export ${name}='${value.replaceAll("'", "'\\''")}'`);
 }

@@ -29,7 +29,7 @@ export class DynamoDbController {
       const id = headers['amz-sdk-invocation-id'];
       // Not every SDK signs the id, so it counts only together with what the signature covers.
       const invocation = id === undefined ? undefined : `${String(id)} ${target} ${signed.digest}`;
-      const options = { region: signed.region, invocation };
+      const options = { region: signed.region, host: headers.host, invocation };
       const { longWork } = request.server;
       const output = await exchange.client.executeDynamoDb(
         target,

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto';
-import type { IncomingHttpHeaders } from 'node:http';
+import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import type { AccessKey, AccessKeyRing } from '@holdfast/access';
 import { DynamoDbError } from '@holdfast/dynamodb';
 import { type DirectRequest, findTokenRefusal } from '@holdfast/http';
@@ -10,7 +10,21 @@ import { readBodyWith } from '../core/exchange/read-body.ts';
 import { replyError } from './dynamodb-reply.ts';
 import { readSignature, type Signature, verifySignature } from './signature.ts';
 
-export const DYNAMODB_ROUTE = /^\/dynamodb\/?$/;
+const DYNAMODB_ROUTE = /^\/dynamodb\/?$/;
+
+/**
+ * The route for a request to `/` that names an operation of DynamoDB, because some clients take only a host and a port. Undefined for
+ * any other request.
+ */
+export function routeRootRequest({
+  method,
+  url,
+  headers,
+}: Pick<IncomingMessage, 'method' | 'url' | 'headers'>): string | undefined {
+  return url === '/' && method === 'POST' && String(headers['x-amz-target']).startsWith('DynamoDB')
+    ? '/dynamodb'
+    : undefined;
+}
 
 declare module 'fastify' {
   interface FastifyRequest {
@@ -53,11 +67,10 @@ export class SignatureGate {
    *
    * @returns the owner of the limits of the stream, which is its access key id; undefined for another route
    */
-  identifyStream({ url, headers }: DirectRequest): Promise<string> | undefined {
-    if (!DYNAMODB_ROUTE.test(url)) return undefined;
-    return this.#open(headers as IncomingHttpHeaders).then(
-      ({ signature }) => `access key ${signature.accessKeyId}`,
-    );
+  identifyStream({ method, url, headers: fields }: DirectRequest): Promise<string> | undefined {
+    const headers = fields as IncomingHttpHeaders;
+    if (!DYNAMODB_ROUTE.test(routeRootRequest({ method, url, headers }) ?? url)) return undefined;
+    return this.#open(headers).then(({ signature }) => `access key ${signature.accessKeyId}`);
   }
 
   async #open(
@@ -73,7 +86,7 @@ export class SignatureGate {
   }
 
   async #verify(request: FastifyRequest): Promise<void> {
-    const { headers, raw, url } = request;
+    const { headers, raw, originalUrl: url } = request;
     const { signature, key } = await this.#open(headers);
     // The body of such a stream has been dropped.
     const refusal = findTokenRefusal(raw);

@@ -52,6 +52,16 @@ export function readSignature(headers: IncomingHttpHeaders, nowMs: number): Sign
 
 /** @throws DynamoDbError */
 export function verifySignature(signature: Signature, request: SignedRequest, secretAccessKey: string): void {
+  if (isSigned(signature, request, secretAccessKey)) return;
+  // aiodynamo signs the host without its port. Only the gateways of this cluster accept the access key, at whatever port.
+  const headers = { ...request.headers, host: request.headers.host?.replace(/:\d+$/, '') };
+  if (isSigned(signature, { ...request, headers }, secretAccessKey)) return;
+  const message =
+    'The request signature we calculated does not match the signature you provided. Check your secret access key, and that no proxy changes the path or a signed header field.';
+  throw new DynamoDbError('InvalidSignatureException', message);
+}
+
+function isSigned(signature: Signature, request: SignedRequest, secretAccessKey: string): boolean {
   const { accessKeyId, region, fields, value } = signature;
   const { url: path, headers, body, digest } = request;
   // The signer takes this field for the digest, and then ignores the body.
@@ -71,10 +81,7 @@ export function verifySignature(signature: Signature, request: SignedRequest, se
   const expected = String(
     aws4.sign(options, { accessKeyId, secretAccessKey }).headers?.['Authorization'],
   ).slice(-value.length);
-  if (hasItsBody && timingSafeEqual(Buffer.from(expected), Buffer.from(value))) return;
-  const message =
-    'The request signature we calculated does not match the signature you provided. Check your secret access key, and that no proxy changes the path or a signed header field.';
-  throw new DynamoDbError('InvalidSignatureException', message);
+  return hasItsBody && timingSafeEqual(Buffer.from(expected), Buffer.from(value));
 }
 
 /** Over HTTP/2, the SDK for JavaScript signs the pseudo-header. */

@@ -25,6 +25,8 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
       http: 'libs/clients/client/src/platform/connect-http.ts',
       direct: 'libs/clients/client/src/direct/direct-client.ts',
       sync: 'libs/clients/client/src/platform/connect-sync.ts',
+      // In a package of its own, it would have another `HoldfastError` than the client.
+      migrate: 'libs/features/migrate/src/platform/migrate-directory.ts',
       'sync-worker': 'libs/clients/client/src/platform/sync/sync-worker.ts',
     },
     page: 'libs/clients/client/README.md',

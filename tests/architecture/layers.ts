@@ -149,11 +149,15 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/clients/nest': { imports: [...libs('client'), '@nestjs/common'], nodeUnder: 'src/' },
   'libs/features/backup': {
     core: true,
-    imports: libs('io', 'wire', 'catalog', 'client'),
+    imports: libs('io', 'wire', 'catalog', 'coordination', 'client', 'migrate'),
     nodeUnder: 'src/platform/',
     platformImports: ['@aws-sdk/*'],
   },
-  'libs/features/migrate': { core: true, imports: libs('io', 'wire', 'expression', 'query', 'client') },
+  'libs/features/migrate': {
+    core: true,
+    imports: libs('io', 'wire', 'expression', 'query', 'client'),
+    nodeUnder: 'src/platform/',
+  },
   // Runs in browsers too.
   'libs/features/import': { imports: [...libs('io', 'json', 'schema'), 'csv-parse'] },
   'libs/server/launcher': { imports: libs('io', 'client', 'service'), nodeUnder: 'src/' },

@@ -1208,7 +1208,10 @@ async def test_cancels_and_reschedules_in_transactions(db: AsyncClient) -> None:
 
 async def test_a_feed_enqueues_changes(db: AsyncClient) -> None:
     keys = db.keyspace("default")
-    feed = await keys.feeds.put("fed", queue="fed", prefix="fed/", max_attempts=3)
+    feed = await keys.feeds.put("fed", queue="fed", prefix="fed/", max_attempts=3, omit_unchanged=True)
+    assert feed.omit_unchanged
+    with pytest.raises(HoldfastError, match="has not failed"):
+        await keys.feeds.restart("fed", include_existing=True)
     assert (feed.state, feed.max_attempts, feed.where) == ("running", 3, None)
     await keys.set("fed/a", {"n": 1})
     [message] = await db.queue("fed").receive(wait_ms=5000)

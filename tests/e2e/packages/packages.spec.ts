@@ -122,6 +122,15 @@ it.each([
   expect((await stranger.run(`${name}.ts`, atThisRun(program), process.execPath)).stdout).toBe(printed);
 });
 
+it('applies migrations from code, as their guide shows', async () => {
+  const [example] = await findExamples('docs/guide/migrations.md');
+  const program = `import { mkdirSync, writeFileSync } from 'node:fs';
+    mkdirSync(new URL('migrations', import.meta.url));
+    writeFileSync(new URL('migrations/1.sql', import.meta.url), 'CREATE KEYSPACE migrated');
+    ${atThisRun(example)}`;
+  expect((await stranger.run('migrate.ts', program, process.execPath)).stdout).toBe('1 applied\n');
+});
+
 it('runs the gateway as a function, as its guide shows', async () => {
   const [example] = await findExamples('docs/guide/serverless.md');
   const key = 'root-key-of-this-test-0123456789abcdef';

@@ -300,6 +300,13 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
       { events: 1 },
     ]);
     const named = { keyspace: 'default', name: 'fed' };
+    await expect(feeds.restart('fed', { includeExisting: true })).rejects.toMatchObject({
+      code: 'HF_CONFLICT',
+      retryable: false,
+    });
+    await expect(coordination.restartFeed({ ...named, name: 'none' })).rejects.toMatchObject({
+      code: 'HF_FEED_NOT_FOUND',
+    });
     await coordination.putFeed({ ...named, ...definition, maxBacklog: 5 });
     expect(await coordination.listFeeds({ keyspace: 'default' })).toMatchObject({
       feeds: [{ maxBacklog: 5 }],

@@ -100,6 +100,7 @@ const REQUESTS: Readonly<Record<Caller, Readonly<Record<string, object | null>>>
   },
   admin: {
     'PUT ~/feeds/x': { queue: 'x' },
+    'POST ~/feeds/x:restart': {},
     'DELETE ~/feeds/x': null,
     'POST /v1/query': { query: 'CREATE INDEX y ON roles (m)' },
     'PUT ~/indexes/x': { fields: ['n'] },

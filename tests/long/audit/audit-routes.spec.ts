@@ -210,6 +210,15 @@ const ADMINISTRATIVE: readonly (readonly [
     'feed.set',
     () => send('PUT /v1/keyspaces/walk/feeds/a', { queue: 'a', prefix: MARKER, where: `b = '${MARKER}'` }),
   ],
+  [
+    'restartFeed',
+    'feed.restart',
+    async () => {
+      await using db = await cluster.connect();
+      for (const feed of await db.feedRecovery.list({}, {})) await db.feedRecovery.fail(feed, {});
+      return await send('POST /v1/keyspaces/walk/feeds/a:restart', {});
+    },
+  ],
   ['deleteFeed', 'feed.delete', () => send('DELETE /v1/keyspaces/walk/feeds/a')],
   [
     'rotateApiKey',

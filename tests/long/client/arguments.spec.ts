@@ -264,6 +264,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
     visit: (db, work) => work(keysOf(db).feeds),
     methods: () => ({
       put: [name, instance({ queue: 'a' }), call()],
+      restart: [name, call()],
       get: [name, call()],
       delete: [name, call()],
       list: [call()],
@@ -341,6 +342,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
       deleteSchedule: [named(), call()],
       listSchedules: [instance({ keyspace: 'default' }), call()],
       putFeed: [named({ where: name, maxBacklog: amount }, { queue: 'a' }), call()],
+      restartFeed: [named(), call()],
       getFeed: [named(), call()],
       deleteFeed: [named(), call()],
       listFeeds: [instance({ keyspace: 'default' }), call()],

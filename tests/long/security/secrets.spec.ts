@@ -139,11 +139,11 @@ it('lists what a restore without the wrapping key has lost, and recovers it when
   expect(code, err).toBe(0);
   expect(err).toContain('HOLDFAST_WRAPPING_KEY');
   for (const lost of [
-    'webhook default/kept',
-    'webhook default/reissued',
+    'holdfast webhook rotate kept --keyspace default',
+    'holdfast webhook rotate reissued --keyspace default',
     `DynamoDB credential ${accessKeyId} "shop"`,
   ])
-    expect(out).toContain(`issue again: ${lost}`);
+    expect(out).toContain(lost);
   await using db = await target.connect('http://');
   expect(await db.access.listDynamoDbCredentials()).toContainEqual(
     expect.objectContaining({ name: 'shop', state: 'unreadable' }),

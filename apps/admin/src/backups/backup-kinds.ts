@@ -21,8 +21,8 @@ import { type NewBackup, newBackupSchema } from './http/backup-schema.ts';
 
 /** Maximum number of damaged objects in an error message, and of warnings in a result. */
 const NAMED_MAX = 5;
-/** The webhooks and credentials to issue again that the result of a restore job names. The log names all. */
-const REISSUE_LISTED_MAX = 50;
+/** What the result of a restore lists of the things that need attention, in characters of JSON. The log has all of them. */
+const ATTENTION_CHARS_MAX = 10_000;
 
 const backupId = z.string().min(1).max(64).optional().describe('Default: the newest of this cluster.');
 const fromCluster = z
@@ -133,11 +133,14 @@ export function backupKinds({ backups, ledger, clock, log }: BackupKindsParts): 
         caller.noteAccess('read', keyspace);
         caller.noteAccess('write', to ?? keyspace);
       }
-      const { reissue, ...result } = await sound(restoreBackup(await backups.world(), options));
+      const { attention, ...result } = await sound(restoreBackup(await backups.world(), options));
       caller.usage?.bytes(result.bytes, 0);
-      if (reissue === undefined) return result;
-      for (const lost of reissue) log.warn({ kind: 'restore' }, `issue again: ${lost}`);
-      return { ...result, reissue: reissue.slice(0, REISSUE_LISTED_MAX), reissue_count: reissue.length };
+      for (const { problem } of attention) log.warn({ kind: 'restore' }, problem);
+      let chars = 0;
+      const listed = attention.filter(
+        (item) => (chars += JSON.stringify(item).length) <= ATTENTION_CHARS_MAX,
+      );
+      return { ...result, attention: listed, attention_count: attention.length };
     },
   };
   const verify: BackupKind<z.output<typeof verified>> = {

@@ -200,7 +200,7 @@ export function addBackupCommands(program: Command, output: Output): void {
         if (flags.json === true) output.json(restored);
         else {
           output.line(`${restored.rows} rows restored`);
-          for (const lost of restored.reissue ?? []) output.line(`issue again: ${lost}`);
+          for (const { problem, command } of restored.attention) output.line(`\n# ${problem}\n${command}`);
         }
       });
     });

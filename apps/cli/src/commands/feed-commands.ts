@@ -13,6 +13,7 @@ interface PutOptions extends FeedOptions {
   readonly prefix?: string;
   readonly where?: string;
   readonly includeExisting?: boolean;
+  readonly omitUnchanged?: boolean;
   readonly maxBacklog?: number;
   readonly maxLag?: number;
   readonly maxAttempts?: number;
@@ -44,16 +45,31 @@ export function addFeedCommands(program: Command, output: Output): void {
     .option('--prefix <text>', 'only keys that begin with this')
     .option('--where <condition>', 'only changes whose old or new value fulfils it', nonEmpty)
     .option('--include-existing', 'begin with an event for each existing row')
+    .option('--omit-unchanged', 'no event for a write that leaves the value as it was')
     .option('--max-backlog <number>', 'wait while the queue has so many messages (default: 100000)', integer)
     .option('--max-lag <time>', 'fail when it is further behind (default: 1d)', duration)
     .option('--max-attempts <number>', 'deliveries until an event is a dead letter (default: 10)', integer)
     .option('--backoff <time>', 'the delay of the first retry, which then doubles (default: 1s)', duration)
     .action((name: string, options: PutOptions) =>
       withClient(options, async (client) => {
-        const { queue, prefix, where, includeExisting, maxBacklog, maxAttempts } = options;
+        const { queue, prefix, where, includeExisting, omitUnchanged, maxBacklog, maxAttempts } = options;
         const limits = { maxBacklog, maxLagMs: options.maxLag, maxAttempts, backoffMs: options.backoff };
         const { feeds } = client.keyspace(options.keyspace);
-        show([await feeds.put(name, { queue, prefix, where, includeExisting, ...limits })], options);
+        show(
+          [await feeds.put(name, { queue, prefix, where, includeExisting, omitUnchanged, ...limits })],
+          options,
+        );
+      }),
+    );
+
+  add('restart', 'start a failed change feed again, without the changes that it has missed')
+    .argument(...NAME)
+    .option('--include-existing', 'begin with an event for each existing row (default: as in its definition)')
+    .option('--no-include-existing', 'begin with the next change')
+    .action((name: string, options: FeedOptions & Pick<PutOptions, 'includeExisting'>) =>
+      withClient(options, async (client) => {
+        const { keyspace, includeExisting } = options;
+        show([await client.keyspace(keyspace).feeds.restart(name, { includeExisting })], options);
       }),
     );
 

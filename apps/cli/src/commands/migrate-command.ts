@@ -1,19 +1,12 @@
-import { randomInt } from 'node:crypto';
-import { readdirSync, readFileSync } from 'node:fs';
-import { resolve } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { HoldfastError } from '@holdfast/client';
-import { Prng } from '@holdfast/io';
 import {
   type IfReplaced,
-  listMigrations,
-  migrate,
   type MigrateEvent,
   type Migration,
   MIGRATIONS_KEYSPACE,
   type MigrationState,
-  readMigrations,
 } from '@holdfast/migrate';
+import { listMigrations, loadMigrations, migrate } from '@holdfast/migrate/node';
 import { type Command, Option } from 'commander';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, openClient } from '../connection.ts';
@@ -31,6 +24,8 @@ interface MigrateOptions extends ConnectionOptions {
   readonly dryRun?: boolean;
   readonly acceptEdit?: boolean;
   readonly ifReplaced?: IfReplaced;
+  readonly reapply?: readonly number[];
+  readonly markApplied?: readonly number[];
 }
 
 /** `migrate`: applies the numbered SQL files of a directory. */
@@ -43,6 +38,12 @@ export function addMigrateCommand(program: Command, output: Output): void {
     .option('-k, --keyspace <name>', 'keyspace of the records and the lock', MIGRATIONS_KEYSPACE)
     .option('--wait <time>', 'give up if another run has the lock for this time (default: never)', duration)
     .option('--accept-edit', 'continue a statement that was edited after it had changed some of its rows')
+    .option(
+      '--reapply <numbers>',
+      'repeat the statements of these migrations that a restore has touched',
+      numbers,
+    )
+    .option('--mark-applied <numbers>', 'record these migrations as applied, without running them', numbers)
     .addOption(
       new Option(
         '--if-replaced <action>',
@@ -56,17 +57,16 @@ export function addMigrateCommand(program: Command, output: Output): void {
         throw new UsageError(`--to: ${directory} has no migration ${to}`);
       await using client = await openClient(options);
       if (options.dryRun === true)
-        return printStates(await listMigrations(client, migrations, { keyspace, acceptsEdit }), json, output);
+        return printStates(await listMigrations(client, directory, { keyspace, acceptsEdit }), json, output);
       using printer = new EventPrinter(output, json === true);
-      const applied = await migrate(client, migrations, {
-        sleep: (delayMs) => sleep(delayMs),
-        wallMs: Date.now,
-        random: new Prng(randomInt(2 ** 32)),
+      const applied = await migrate(client, directory, {
         keyspace,
         to,
         waitMs,
         acceptsEdit,
         ifReplaced: options.ifReplaced,
+        reapply: options.reapply,
+        markApplied: options.markApplied,
         onEvent: (event) => printer.print(event),
       });
       if (applied === 0 && json !== true) output.line('nothing to apply');
@@ -75,24 +75,16 @@ export function addMigrateCommand(program: Command, output: Output): void {
 
 /** @throws UsageError */
 function readDirectory(directory: string): readonly Migration[] {
-  const text = new TextDecoder('utf-8', { fatal: true });
-  const read = (path: string): string => {
-    const bytes = readFileSync(resolve(directory, path));
-    try {
-      return text.decode(bytes);
-    } catch {
-      throw new UsageError(`${path} is not UTF-8`);
-    }
-  };
   try {
-    const migrations = readMigrations({ names: readdirSync(directory), read });
-    if (migrations.length === 0)
-      throw new UsageError(`${directory} has no file such as 0001_create_users.sql`);
-    return migrations;
+    return loadMigrations(directory);
   } catch (error) {
-    if (error instanceof HoldfastError) throw new UsageError(error.detail ?? error.message);
-    throw error instanceof Error && 'syscall' in error ? new UsageError(error.message) : error;
+    throw error instanceof HoldfastError ? new UsageError(error.detail ?? error.message) : error;
   }
+}
+
+/** Parses a list such as `3,0004`. */
+function numbers(text: string, earlier: readonly number[] = []): readonly number[] {
+  return [...earlier, ...text.split(',').map((one) => wholeNumber(0, Number.MAX_SAFE_INTEGER)(one))];
 }
 
 function printStates(states: readonly MigrationState[], json: boolean | undefined, output: Output): void {
@@ -129,6 +121,10 @@ class EventPrinter implements Disposable {
     const output = this.#output;
     if (event.kind === 'waiting') return output.note('waiting for another run, which has the lock');
     const { version, file } = event.migration;
+    if (event.kind === 'marked')
+      return this.#isJson
+        ? output.json({ version, file, marked: true })
+        : output.line(`${file} marked as applied`);
     if (event.kind === 'applied') {
       const { changed } = event;
       if (this.#isJson) return output.json({ version, file, changed });

@@ -30,6 +30,7 @@ import {
   type SectionState,
 } from './backup-checkpoint.ts';
 import type { BackupWorld, TaskOptions } from './task.ts';
+import { listCaughtUpFeeds } from './cluster/feed-continuation.ts';
 
 export interface CreateBackupOptions extends TaskOptions {
   /**
@@ -102,7 +103,12 @@ async function finish(
   { hold, pending, state }: Begun,
 ): Promise<BackupInfo> {
   try {
-    const manifest = await new BackupRun(world, options, state).run(hold);
+    const { after, revision } = state.backup;
+    const caughtUpFeeds = after === 0 ? await listCaughtUpFeeds(world, revision, options.signal) : [];
+    const manifest = {
+      ...(await new BackupRun(world, options, state).run(hold)),
+      ...(caughtUpFeeds.length > 0 && { caughtUpFeeds }),
+    };
     await pending.commit(manifest, options.signal);
     await discardUploads(world, options);
     return toBackupInfo(manifest);

@@ -1,12 +1,13 @@
-import { isKeyspaceName, type KeyspaceRecord } from '@holdfast/catalog';
+import { isKeyspaceName, type KeyspaceRecord, addRestore } from '@holdfast/catalog';
 import type { KeyspaceInfo } from '@holdfast/client';
 import { EMPTY_BYTES, fromHex, type KeyspaceId, toHex, utf8 } from '@holdfast/io';
 import { HoldfastError, isInternalKeyspace, isStagingKeyspace, OpKind, RestoreFlag } from '@holdfast/wire';
+import { inspectRecords } from '@holdfast/migrate';
 import type { BackupInfo } from './backup-info.ts';
 import { withClusterTime } from './cluster/cluster-time.ts';
 import { mergeReplicas } from './cluster/leaderless-rows.ts';
 import { isEmpty, ClusterRestore } from './cluster/cluster-restore.ts';
-import { throwIfAborted } from './cluster/retry.ts';
+import { throwIfAborted, retrying } from './cluster/retry.ts';
 import { RestoredRecords } from './cluster/restored-records.ts';
 import { uniqueName } from './cluster/restored-rows.ts';
 import type { Manifest } from './format/manifest.ts';
@@ -24,13 +25,15 @@ import {
 } from './restore/backed-up-rows.ts';
 import { warnOfCompanion } from './restore/companion-warning.ts';
 import { KeyspaceReplacement, type RestoreMode } from './restore/keyspace-replacement.ts';
-import { listLostSecrets } from './restore/lost-secrets.ts';
 import { backedUpIndexes, buildIndexes, currentIndexes, hasClaims } from './restore/restored-indexes.ts';
 import { currentSchema, restoreSchema } from './restore/restored-schemas.ts';
 import { createStaging, removeStaging, copySettings, stagingName } from './restore/staging.ts';
-import { warnOfStoppedSchedules } from './restore/stopped-schedules.ts';
 import { valueKind, writeAtOnce, writeRows } from './restore/write-rows.ts';
 import type { BackupWorld, Json } from './task.ts';
+import type { Attention } from './restore/attention.ts';
+import { finishCluster, finishKeyspace } from './restore/list-attention.ts';
+import { planContinuation } from './cluster/feed-continuation.ts';
+import { listEndedWithKeyspace } from './restore/lost-secrets.ts';
 
 /** From this difference between the clocks of the cluster and of this machine, a named moment gets a warning. Milliseconds. */
 const CLOCKS_APART_MS = 5000;
@@ -71,8 +74,8 @@ export interface RestoredBackup {
   /** All restored data are readable from this revision on. */
   readonly revision: number;
   readonly ms: number;
-  /** The webhooks and DynamoDB credentials that have to be issued again, if there are any. */
-  readonly reissue?: readonly string[];
+  /** What does not work until an operator acts, in the order in which the commands are to be run. */
+  readonly attention: readonly Attention[];
 }
 
 /** The options that a resumed restore must repeat, and those that it may omit, with their names in an error. */
@@ -141,9 +144,9 @@ export async function restoreBackup(
   return useBackup(world, wanted, async ({ backup, chain, revision }) => {
     const run = new RestoreRun(world, options, chain, revision, checkpoint);
     const readableAt = options.part === undefined ? await run.everything() : await run.part(options.part);
-    const { rows, bytes, reissue } = run;
+    const { rows, bytes, attention } = run;
     const ms = world.clock.monotonicMs() - sinceMs;
-    return { backup, rows, bytes, revision: readableAt, ms, ...(reissue.length > 0 && { reissue }) };
+    return { backup, rows, bytes, revision: readableAt, ms, attention };
   });
 }
 
@@ -191,7 +194,7 @@ class RestoreRun {
   readonly #from: RestoreCheckpoint | undefined;
   readonly #id: string;
   #targetId: number | undefined;
-  reissue: readonly string[] = [];
+  attention: readonly Attention[] = [];
   /** Including the rows that an interrupted attempt has written, if they are kept. */
   rows: number;
   bytes: number;
@@ -256,22 +259,20 @@ class RestoreRun {
       // From here on, ranges accept no rows of the backup any more.
       await this.#checkpoint(0, EMPTY_BYTES, { isWritten: true });
     }
-    this.reissue = await listLostSecrets(this.#world, system, this.#options);
-    if ((await cluster.readOwnRecord()).state === 'done') {
+    if ((await cluster.readOwnRecord()).state === 'done')
       onWarning?.('This restore is complete already, so nothing was changed.');
-      return cluster.close(system, []);
-    }
-    if (apiKeys)
-      return cluster.close(
-        system,
-        [...system.apiKeys, ...system.dynamoDbCredentials, ...system.webhooks],
-        onWarning,
-      );
     // A copy of a cluster must not send signed requests to the receivers of the original.
-    if (system.webhooks.length + system.dynamoDbCredentials.length > 0)
+    else if (!apiKeys && system.webhooks.length + system.dynamoDbCredentials.length > 0)
       onWarning?.('API keys are not restored, and neither are webhooks and DynamoDB credentials.');
-    const revision = await cluster.close(system, [], onWarning);
-    await warnOfStoppedSchedules(this.#world, onWarning);
+    const secrets = apiKeys ? [...system.apiKeys, ...system.dynamoDbCredentials, ...system.webhooks] : [];
+    const state = { chain: this.#chain, revision: this.#revision, keyspaces: system.keyspaces };
+    const revision = await cluster.close(
+      system,
+      secrets,
+      () => planContinuation(this.#world, state, signal),
+      onWarning,
+    );
+    this.attention = await finishCluster(this.#world, system, this.#options);
     return revision;
   }
 
@@ -293,7 +294,30 @@ class RestoreRun {
       const detail = `${to} has been replaced since the interrupted attempt, which may have taken effect: begin a new restore if you still want it`;
       throw new HoldfastError('HF_CONFLICT', { detail, outcome: 'unknown', retryable: false });
     }
-    if (target === undefined) return this.#staged(selection, to, undefined, mode, system);
+    const records =
+      target?.replication === 'raft'
+        ? await retrying(world, signal, () => inspectRecords(world.client, to))
+        : [];
+    const revision =
+      target === undefined
+        ? await this.#staged(selection, to, undefined, mode, system)
+        : await this.#intoExisting(selection, target, mode, system);
+    // After the switch of an interrupted attempt, only the backup tells what the keyspace had.
+    const before = target?.id === this.#targetId ? target : { ...source, name: to };
+    if (this.#targetId === 0 && to !== keyspace) return revision;
+    const ended = this.#targetId === 0 ? listEndedWithKeyspace(system, to, world.clock.wallMs()) : [];
+    this.attention = [...ended, ...(await finishKeyspace(world, before, records, signal))];
+    return revision;
+  }
+
+  async #intoExisting(
+    selection: BackedUpRows,
+    target: KeyspaceInfo,
+    mode: RestoreMode,
+    system: SystemRows,
+  ): Promise<number> {
+    const [world, source, to] = [this.#world, selection.keyspace, target.name];
+    const { signal, part: { prefix = '' } = {} } = this.#options;
     const isResumed = this.#from?.into === target.id;
     // The process has ended between the switch, or the last write, and its own end.
     if (isResumed && this.#from?.isWritten === true) return target.revision;
@@ -307,7 +331,10 @@ class RestoreRun {
     if (mode === 'rollback') return this.#staged(selection, to, target, mode, system);
     if (target.replication !== 'raft') return this.#inPlace(selection, target, 0);
     if (mode === 'overwrite') {
-      return (await this.#atOnce(selection, id)) ?? this.#staged(selection, to, target, mode, system);
+      const revision = await this.#atOnce(selection, id);
+      if (revision === undefined) return this.#staged(selection, to, target, mode, system);
+      await this.#recordInPlace(selection, target, revision);
+      return revision;
     }
     // With a schema, a row could be refused after others have been written.
     if (!isResumed && (await currentSchema(world, id, signal)) !== undefined)
@@ -379,8 +406,32 @@ class RestoreRun {
         cause: error,
       });
     });
+    await this.#recordInPlace(selection, target, revision);
     await this.#checkpoint(selection.keyspace.id, EMPTY_BYTES, { into: target.id, isWritten: true });
     return revision;
+  }
+
+  /** Lets migrations notice that rows are older than they expect. @param written the revision of the last write of this attempt; 0: none */
+  async #recordInPlace(
+    { keyspace, revision }: BackedUpRows,
+    target: KeyspaceInfo,
+    written: number,
+  ): Promise<void> {
+    // No statement changes the rows of a leaderless keyspace.
+    if (this.rows === 0 || target.replication !== 'raft') return;
+    const { client, clock } = this.#world;
+    const restore = {
+      after: keyspace.name === target.name ? revision : 0,
+      until: written || revisionAt(clock.wallMs()),
+      whole: false,
+    };
+    await retrying(this.#world, this.#options.signal, (options) =>
+      client.keyspaceAdmin.changeRestores(target, (earlier) => addRestore(earlier, restore), options),
+    ).catch((cause: unknown) => {
+      if (!(cause instanceof HoldfastError)) throw cause;
+      const detail = `${target.name} has the rows, but the restore is not recorded: resume it`;
+      throw new HoldfastError(cause.code, { detail, outcome: 'unknown', cause });
+    });
   }
 
   /** Fills a staging keyspace, which then gets the name in one step. @param target the keyspace that has the name */
@@ -434,6 +485,17 @@ class RestoreRun {
       });
       isResumable = false;
       await this.#checkpoint(source.id, EMPTY_BYTES, { into, isWritten: true });
+      // A copy under a new name has undone nothing. The switch of an existing name sets the final `until`.
+      if (target !== undefined || source.name === name) {
+        const restore = {
+          after: source.name === name ? this.#revision : 0,
+          until: staging.revision,
+          whole: kept === undefined && source.name === name && selection.prefix.length === 0,
+        };
+        await keyspaces.changeRestores(staging, () => addRestore((kept ?? source).restores ?? [], restore), {
+          signal,
+        });
+      }
       if (kept === undefined) {
         const schema = schemas.find(({ keyspace }) => keyspace === source.id)?.definition?.text;
         if (staging.replication === 'raft')

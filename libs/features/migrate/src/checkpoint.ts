@@ -33,6 +33,11 @@ export class Checkpoint<T> {
     this.#ttlMs = ttlMs;
   }
 
+  /** Of the row, at the last read or write. */
+  get revision(): number {
+    return this.#revision;
+  }
+
   /** Undefined when there is no row. @throws HoldfastError */
   async read(): Promise<T | undefined> {
     const result = await this.#client.execute({

@@ -1,11 +1,14 @@
 import type { Client, Lock } from '@holdfast/client';
 import type { Random } from '@holdfast/io';
-import { hasCode, HoldfastError } from '@holdfast/wire';
-import { type BatchProgress, type IfReplaced, runInBatches } from './batches.ts';
+import { HoldfastError } from '@holdfast/wire';
+import { type BatchProgress, runInBatches } from './batches.ts';
 import { Checkpoint } from './checkpoint.ts';
 import { applyDefinition } from './definitions.ts';
-import { findPending, type MigrationRecord } from './history.ts';
+import { type Effect, findPending, type MigrationRecord } from './history.ts';
 import type { Migration, Step } from './migration-files.ts';
+import { type Decisions, listUndone, type PlannedRun, planRuns, toEffect } from './plan.ts';
+import { readRecords, RECORD_PREFIX } from './records.ts';
+import { stamp } from './restore-impact.ts';
 
 /** The default keyspace of the records and of the lock. */
 export const MIGRATIONS_KEYSPACE = 'migrations';
@@ -13,14 +16,12 @@ const LOCK_NAME = 'migrate';
 /** How long the lock outlasts a crash, and the interval of looks at a build or a validation, in milliseconds. */
 const LOCK_TTL_MS = 10_000;
 const POLL_MS = 250;
-/** The keys of the records begin with it, so that the keyspace can have other rows. */
-const RECORD_PREFIX = 'migration/';
 
 export interface MigrationState {
   readonly version: number;
   readonly file: string;
-  /** `partial`: it has begun. It is running, or it has failed or was interrupted. */
-  readonly state: 'pending' | 'partial' | 'applied';
+  /** `partial`: it is running, or it has failed or was interrupted. `inconsistent`: a restore has undone a part of it. */
+  readonly state: 'pending' | 'partial' | 'applied' | 'inconsistent';
   readonly appliedAt: string | undefined;
   /** Of the statement at which a partial migration stands. */
   readonly progress: BatchProgress | undefined;
@@ -29,6 +30,7 @@ export interface MigrationState {
 export type MigrateEvent =
   /** Another process has the lock. */
   | { readonly kind: 'waiting' }
+  | { readonly kind: 'marked'; readonly migration: Migration }
   | {
       readonly kind: 'progress';
       readonly migration: Migration;
@@ -38,7 +40,7 @@ export type MigrateEvent =
   /** @param changed the rows that its statements have changed, as far as this run has completed them */
   | { readonly kind: 'applied'; readonly migration: Migration; readonly changed: number };
 
-export interface MigrateOptions {
+export interface MigrateOptions extends Decisions {
   readonly sleep: (delayMs: number) => Promise<void>;
   /** Milliseconds since 1970. */
   readonly wallMs: () => number;
@@ -49,10 +51,6 @@ export interface MigrateOptions {
   readonly to?: number | undefined;
   /** Longest wait for the lock, in milliseconds. Default: no limit. */
   readonly waitMs?: number | undefined;
-  /** Continue a statement that was edited after it had changed some of its rows. */
-  readonly acceptsEdit?: boolean | undefined;
-  /** For a statement whose keyspace was created again or restored after some of its batches. Default: the run fails. */
-  readonly ifReplaced?: IfReplaced | undefined;
   readonly onEvent?: (event: MigrateEvent) => void;
 }
 
@@ -66,19 +64,28 @@ export async function listMigrations(
   migrations: readonly Migration[],
   { keyspace, acceptsEdit = false }: Pick<MigrateOptions, 'keyspace' | 'acceptsEdit'>,
 ): Promise<readonly MigrationState[]> {
-  const records = await readRecords(client, keyspace);
-  findPending(migrations, records, acceptsEdit);
+  const { assessments } = await readRecords(client, keyspace);
+  findPending(
+    migrations,
+    assessments.map(({ record }) => record),
+    acceptsEdit,
+    listUndone(assessments),
+  );
   const states = new Map<number, MigrationState>();
   for (const { version, file } of migrations)
     states.set(version, { version, file, state: 'pending', appliedAt: undefined, progress: undefined });
-  for (const { version, file, applied_at: appliedAt, begun } of records)
+  for (const { record, impact } of assessments) {
+    if (impact === 'undone') continue;
+    const { version, file, applied_at: appliedAt, begun } = record;
+    const recorded = appliedAt === undefined ? 'partial' : 'applied';
     states.set(version, {
       version,
       file,
-      state: appliedAt === undefined ? 'partial' : 'applied',
+      state: impact === 'intact' ? recorded : 'inconsistent',
       appliedAt,
       progress: begun?.progress,
     });
+  }
   return [...states.values()].sort((a, b) => a.version - b.version);
 }
 
@@ -93,11 +100,14 @@ export async function migrate(
   migrations: readonly Migration[],
   options: MigrateOptions,
 ): Promise<number> {
-  const { keyspace, to = Number.POSITIVE_INFINITY, waitMs, acceptsEdit = false, onEvent } = options;
-  const listPending = async (): Promise<readonly Migration[]> =>
-    findPending(migrations, await readRecords(client, keyspace), acceptsEdit).filter(
-      ({ version }) => version <= to,
-    );
+  const { keyspace, to = Number.POSITIVE_INFINITY, waitMs, onEvent } = options;
+  const listPending = async (): Promise<readonly PlannedRun[]> =>
+    planRuns(
+      migrations,
+      await readRecords(client, keyspace),
+      options,
+      new Date(options.wallMs()).toISOString(),
+    ).filter(({ migration }) => migration.version <= to);
   if ((await listPending()).length === 0) return 0;
   if ((await client.keyspaces.describe(keyspace)) === undefined) await client.keyspaces.create(keyspace);
   let lock = await client.tryLock(LOCK_NAME, { keyspace, ttlMs: LOCK_TTL_MS });
@@ -105,25 +115,13 @@ export async function migrate(
   lock ??= await client.lock(LOCK_NAME, { keyspace, ttlMs: LOCK_TTL_MS, waitMs });
   try {
     const pending = await listPending();
-    for (const migration of pending) await new MigrationRun(client, migration, lock, options).run();
+    for (const planned of pending)
+      await new MigrationRun(client, planned.migration, lock, options).run(planned);
     return pending.length;
   } finally {
     // If the release fails, the lock expires.
     await lock.release().catch(() => undefined);
   }
-}
-
-async function readRecords(client: Client, keyspace: string): Promise<readonly MigrationRecord[]> {
-  const records: MigrationRecord[] = [];
-  try {
-    for await (const { value } of client
-      .keyspace<MigrationRecord>(keyspace)
-      .scan({ prefix: RECORD_PREFIX, consistency: 'strong' }))
-      records.push(value);
-  } catch (error) {
-    if (!hasCode(error, 'HF_KEYSPACE_NOT_FOUND')) throw error;
-  }
-  return records;
 }
 
 /** One migration, under the lock. The checkpoint keeps a change of rows from being repeated, and the lock fences all other statements. */
@@ -142,24 +140,37 @@ class MigrationRun {
     this.#lock = lock;
     this.#options = options;
     this.#checkpoint = new Checkpoint(client, options.keyspace, RECORD_PREFIX + version);
-    this.#record = { version, file, done: [], started_at: this.#now() };
+    this.#record = { version, file, done: [], effects: [], started_at: this.#now() };
   }
 
-  async run(): Promise<void> {
+  async run({ record, revision, isMarked = false }: PlannedRun): Promise<void> {
     const migration = this.#migration;
-    this.#record = (await this.#checkpoint.read()) ?? this.#record;
+    this.#adopt(await this.#checkpoint.read());
+    if (record !== undefined) {
+      // A run that has lost the lock must not rewind what its successor has applied since.
+      if (this.#checkpoint.revision !== revision) throw overtaken();
+      await this.#replace(record);
+    }
     let changed = 0;
     for (const step of migration.steps.slice(this.#record.done.length)) {
       try {
-        if (step.action.kind === 'change') changed += await this.#change(step);
-        else await this.#define(step);
-        await this.#save({ done: [...this.#record.done, step.digest], begun: undefined });
+        const kept = this.#record.kept?.[this.#record.done.length];
+        if (kept === undefined && step.action.kind === 'change') changed += await this.#change(step);
+        else if (kept === undefined) await this.#define(step);
+        const { done, effects } = this.#record;
+        await this.#save({
+          done: [...done, step.digest],
+          begun: undefined,
+          effects: kept === undefined ? this.#extendEffects(step) : [...effects, kept.effect],
+        });
       } catch (cause) {
         throw cause instanceof HoldfastError ? this.#locate(cause, step) : cause;
       }
     }
-    await this.#save({ applied_at: this.#now(), begun: undefined });
-    this.#options.onEvent?.({ kind: 'applied', migration, changed });
+    await this.#save({ applied_at: this.#now(), begun: undefined, kept: undefined });
+    this.#options.onEvent?.(
+      isMarked ? { kind: 'marked', migration } : { kind: 'applied', migration, changed },
+    );
   }
 
   async #change(step: Step): Promise<number> {
@@ -168,6 +179,7 @@ class MigrationRun {
     const toRow = (progress: BatchProgress): MigrationRecord => ({
       ...this.#record,
       begun: { digest: step.digest, progress },
+      effects: this.#extendEffects(step),
     });
     const { changed } = await runInBatches({
       client: this.#client,
@@ -178,7 +190,7 @@ class MigrationRun {
       checkpoint: this.#checkpoint,
       readProgress: (record) => {
         if ((record?.done.length ?? 0) !== position) throw overtaken();
-        this.#record = record ?? this.#record;
+        this.#adopt(record);
         const { digest, progress } = record?.begun ?? {};
         // An edited statement can have other fields, so it is bound again.
         return digest === step.digest ? progress : progress && { ...progress, pinned: undefined };
@@ -187,7 +199,7 @@ class MigrationRun {
       ifReplaced,
       checkStop: () => this.#checkLock(),
       onProgress: (progress) => {
-        this.#record = toRow(progress);
+        this.#adopt(toRow(progress));
         onEvent?.({ kind: 'progress', migration: this.#migration, step, progress });
       },
     });
@@ -196,7 +208,7 @@ class MigrationRun {
 
   async #define(step: Step): Promise<void> {
     const isRepeated = this.#record.begun?.digest === step.digest;
-    await this.#save({ begun: { digest: step.digest } });
+    await this.#save({ begun: { digest: step.digest }, effects: this.#extendEffects(step) });
     const pause = async (): Promise<void> => {
       await this.#options.sleep(POLL_MS);
       this.#checkLock();
@@ -207,26 +219,41 @@ class MigrationRun {
     } catch (error) {
       // Otherwise the next run would take the missing index of a mistyped DROP for its own work.
       if (!isRepeated && error instanceof HoldfastError && error.outcome === 'not_applied')
-        await this.#save({ begun: undefined });
+        await this.#save({ begun: undefined, effects: this.#record.effects.slice(0, -1) });
       throw error;
     }
   }
 
-  async #save(change: Partial<MigrationRecord>): Promise<void> {
-    const record = { ...this.#record, ...change };
+  /** The effects for the next write of the record, up to which the current statement has then run. */
+  #extendEffects(step: Step): readonly Effect[] {
+    const { done, effects } = this.#record;
+    return [...effects.slice(0, done.length), { ...toEffect(step), first: effects.at(done.length)?.first }];
+  }
+
+  /** @param record as the checkpoint has just read or written it */
+  #adopt(record: MigrationRecord | undefined): void {
+    if (record !== undefined) this.#record = stamp(record, this.#checkpoint.revision);
+  }
+
+  #save(change: Partial<MigrationRecord>): Promise<void> {
+    return this.#replace({ ...this.#record, ...change });
+  }
+
+  async #replace(record: MigrationRecord): Promise<void> {
+    const { revision } = this.#checkpoint;
     const isWritten = await this.#checkpoint.write(record).catch((error: unknown) => {
       if (!(error instanceof HoldfastError) || error.outcome === 'not_applied') throw error;
       return false;
     });
     if (!isWritten) {
       // The response can have been lost. If the write is still under way, either it or this one fails.
-      const stored = JSON.stringify((await this.#checkpoint.read()) ?? this.#record);
+      const stored = JSON.stringify(await this.#checkpoint.read());
       const isSaved =
         stored === JSON.stringify(record) ||
-        (stored === JSON.stringify(this.#record) && (await this.#checkpoint.write(record)));
+        (this.#checkpoint.revision === revision && (await this.#checkpoint.write(record)));
       if (!isSaved) throw overtaken();
     }
-    this.#record = record;
+    this.#adopt(record);
   }
 
   #checkLock(): void {

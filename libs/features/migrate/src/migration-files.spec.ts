@@ -48,6 +48,7 @@ describe('after two migrations', () => {
     version,
     file,
     done: steps.map(({ digest }) => digest),
+    effects: [],
     started_at: '',
     applied_at: '',
   }));

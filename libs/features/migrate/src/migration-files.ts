@@ -4,21 +4,25 @@ import { parseIndexStatement, QueryError, type Token, tokenize } from '@holdfast
 import { badRequest, HoldfastError } from '@holdfast/wire';
 import { checkChange } from './batches.ts';
 import { type KeyspaceStatement, parseKeyspaceStatement } from './keyspace-statement.ts';
+import { removeDownSections, selectUpFiles } from './other-tools.ts';
 
 /** Most statements of one migration. Its record has a digest of each. */
-const STATEMENTS_MAX = 1000;
-const FILE_NAME = /^(\d{1,15})(?:[_-].*)?\.sql$/;
+export const STATEMENTS_MAX = 1000;
+const FILE_NAME = /^(\d{1,15})(?:[_-].*|\.up)?\.sql$/;
 const DIGEST_BYTES = 12;
 
 /** A directory of migrations. */
 export interface MigrationFiles {
-  /** The names of its files. Those that do not end in `.sql` are ignored. */
+  /** The names of its files. Those that neither end in `.sql` nor begin with a number are ignored. */
   readonly names: readonly string[];
   /** The text of a file, by its path from the directory. */
   read(path: string): string;
 }
 
-export type Action = KeyspaceStatement | { readonly kind: 'change' | 'createIndex' | 'dropIndex' };
+export type Action =
+  | KeyspaceStatement
+  | { readonly kind: 'createIndex' | 'dropIndex'; readonly keyspace: string }
+  | { readonly kind: 'change'; readonly keyspace: string; readonly sources: readonly string[] };
 
 /** One statement of a migration. */
 export interface Step {
@@ -44,8 +48,7 @@ export interface Migration {
  * and the line of a statement; and what `files.read` throws
  */
 export function readMigrations(files: MigrationFiles): readonly Migration[] {
-  const migrations = files.names
-    .filter((file) => file.toLowerCase().endsWith('.sql'))
+  const migrations = selectUpFiles(files.names)
     .map((file): Migration => {
       const number = FILE_NAME.exec(file)?.[1];
       if (number === undefined)
@@ -61,7 +64,7 @@ export function readMigrations(files: MigrationFiles): readonly Migration[] {
 }
 
 function parseFile(file: string, files: MigrationFiles): readonly Step[] {
-  const source = files.read(file);
+  const source = removeDownSections(file, files.read(file));
   const steps: Step[] = [];
   let [line, counted] = [1, 0];
   try {
@@ -98,9 +101,10 @@ function parseAction(text: string, files: MigrationFiles): Action {
   const onKeyspace = parseKeyspaceStatement(text, (path) => files.read(path));
   if (onKeyspace !== undefined) return onKeyspace;
   const onIndex = parseIndexStatement(text);
-  if (onIndex !== undefined) return { kind: onIndex.kind === 'create' ? 'createIndex' : 'dropIndex' };
-  checkChange(text, []);
-  return { kind: 'change' };
+  if (onIndex !== undefined)
+    return { kind: onIndex.kind === 'create' ? 'createIndex' : 'dropIndex', keyspace: onIndex.keyspace };
+  const { target, sources } = checkChange(text, []);
+  return { kind: 'change', keyspace: target, sources };
 }
 
 function digest(tokens: readonly Token[], action: Action): string {

@@ -26,7 +26,7 @@ import type {
   NewMessage,
   Operation,
 } from '@holdfast/transport';
-import type { FeedInfo, FeedPage, FeedRequest } from './feeds/feed-types.ts';
+import type { FeedInfo, FeedPage, FeedRequest, FeedRestart } from './feeds/feed-types.ts';
 import type { MESSAGE_STATES } from './limits.ts';
 import type { NamesPage } from './list-names.ts';
 import type { ScheduleDefinition, ScheduleInfo, SchedulePage } from './schedules/schedule-types.ts';
@@ -340,10 +340,12 @@ export interface Coordination {
   /**
    * Creates a feed, which has every change that begins after this has returned. For a feed that exists, it changes only the limits.
    *
-   * @throws HoldfastError `HF_CONFLICT` if the feed has another queue, prefix, condition or beginning, or has failed; `HF_QUOTA_EXCEEDED` if the
+   * @throws HoldfastError `HF_CONFLICT` if the feed has another queue, prefix, condition or beginning; `HF_QUOTA_EXCEEDED` if the
    *   keyspace or the cluster has too many; `HF_QUERY_INVALID`
    */
   putFeed(request: FeedRequest, options?: RequestOptions): Promise<FeedInfo>;
+  /** Starts a failed feed again at the present. @throws HoldfastError `HF_FEED_NOT_FOUND`; `HF_CONFLICT` if it has not failed */
+  restartFeed(request: FeedRestart, options?: RequestOptions): Promise<FeedInfo>;
   /** Undefined if there is none. */
   getFeed(feed: Named, options?: RequestOptions): Promise<FeedInfo | undefined>;
   /** Its messages stay in their queue. `deleted` is false if there was none. */

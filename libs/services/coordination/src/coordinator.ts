@@ -42,6 +42,7 @@ import { Directory, type InternalKeyspaces } from './rows/directory.ts';
 import { JobSchedules } from './schedules/job-schedules.ts';
 import { SCHEDULE_SOURCE } from './schedules/schedule-source.ts';
 import { Schedules } from './schedules/schedules.ts';
+import { FeedRecovery } from './feeds/feed-recovery.ts';
 
 type Result<Method extends keyof Coordination> = ReturnType<Coordination[Method]>;
 
@@ -49,6 +50,7 @@ type Result<Method extends keyof Coordination> = ReturnType<Coordination[Method]
 export class Coordinator implements Coordination {
   /** For the streams of DynamoDB. They have no routes of their own. */
   readonly changeLogs: ChangeLogs;
+  readonly feedRecovery: FeedRecovery;
   readonly jobSchedules: JobSchedules;
   readonly ownedProducers: OwnedProducers;
   readonly #transport: Transport;
@@ -85,6 +87,7 @@ export class Coordinator implements Coordination {
       audit,
     );
     this.jobSchedules = new JobSchedules(transport, keyspaces, random, audit);
+    this.feedRecovery = new FeedRecovery(transport, keyspaces);
     this.ownedProducers = new OwnedProducers(transport, keyspaces);
     this.#feeds = new Feeds(this.#directory, schemas, audit);
     this.#leases = new Leases(this.#directory);
@@ -198,6 +201,10 @@ export class Coordinator implements Coordination {
 
   putFeed(...[request, options]: Parameters<Coordination['putFeed']>): Result<'putFeed'> {
     return this.#run([request], options, (call) => this.#feeds.put(request, call));
+  }
+
+  restartFeed(...[request, options]: Parameters<Coordination['restartFeed']>): Result<'restartFeed'> {
+    return this.#run([request], options, (call) => this.#feeds.restart(request, call));
   }
 
   getFeed(...[request, options]: Parameters<Coordination['getFeed']>): Result<'getFeed'> {

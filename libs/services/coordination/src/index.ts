@@ -49,7 +49,9 @@ export {
   type FeedInfo,
   type FeedPage,
   type FeedRequest,
+  type FeedRestart,
 } from './feeds/feed-types.ts';
+export type { FeedRecord, FeedRecovery } from './feeds/feed-recovery.ts';
 export { fromJsonForm, type FromJsonForm, JSON_TEXT_MEMBERS, toJsonForm } from './json-form.ts';
 export { type HoldReaper, startHoldReaper } from './holds/hold-reaper.ts';
 export { type LeaseReaper, startLeaseReaper } from './leases/lease-reaper.ts';

@@ -261,6 +261,8 @@ class KeyspaceInfo:
     replication: Literal["raft"] | dict[str, Any] = "raft"
     size: dict[str, int] | None = None
     """Estimates of its `rows` and `bytes`, if they were requested and the caller can read all keys."""
+    restores: list[dict[str, Any]] | None = None
+    """Its latest restores, each with the revisions `after` and `until` of the undone changes, and `whole`."""
 
 
 @dataclass(frozen=True)
@@ -366,6 +368,7 @@ class Feed:
     prefix: str
     where: str | None
     include_existing: bool
+    omit_unchanged: bool
     max_backlog: int
     max_lag_ms: int
     max_attempts: int | None

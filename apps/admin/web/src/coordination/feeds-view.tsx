@@ -74,7 +74,13 @@ function FeedList({ keyspace }: { readonly keyspace: string }) {
               {
                 title: 'Actions',
                 kind: 'actions',
-                cell: (feed) => isAdmin && <DeleteFeed keyspace={keyspace} feed={feed} />,
+                cell: (feed) =>
+                  isAdmin && (
+                    <>
+                      {feed.state === 'failed' && <RestartFeed keyspace={keyspace} name={feed.name} />}
+                      <DeleteFeed keyspace={keyspace} feed={feed} />
+                    </>
+                  ),
               },
             ]}
           />
@@ -91,6 +97,22 @@ function FeedState({ state, failure }: Feed) {
       {state === 'blocked' && ': its queue is full'}
       {failure !== undefined && <span class="problem">: {FAILURES[failure]}</span>}
     </>
+  );
+}
+
+function RestartFeed({ keyspace, name }: { readonly keyspace: string; readonly name: string }) {
+  return (
+    <ActionButton
+      label={`Restart ${name}`}
+      action={{ method: 'POST', path: `${feedPath(keyspace, name)}:restart`, body: {} }}
+      question={{
+        title: `Restart the feed ${name}?`,
+        text: 'It starts at the present, without the changes that it has missed. If it was created with the existing rows, it sends them again.',
+        action: 'Restart feed',
+      }}
+    >
+      Restart …
+    </ActionButton>
   );
 }
 
@@ -126,6 +148,7 @@ function CreateFeed({ keyspace }: { readonly keyspace: string }) {
           prefix: values.text('prefix'),
           where: values.text('where'),
           include_existing: values.isChecked('existing') || undefined,
+          omit_unchanged: values.isChecked('unchanged') || undefined,
         },
       })}
     >
@@ -147,6 +170,11 @@ function CreateFeed({ keyspace }: { readonly keyspace: string }) {
             hint="Optional. Only changes whose old or new value satisfies it."
           />
           <Choice label="Include existing rows" name="existing" hint="Begins with one event for each row." />
+          <Choice
+            label="Omit unchanged values"
+            name="unchanged"
+            hint="No event for a write of the same value."
+          />
         </>
       )}
     </FormButton>

@@ -105,6 +105,12 @@ export class CallerCoordination implements Coordination {
     return this.#inner.putFeed(feed, { ...this.#bind(options), owner: this.#caller.owner });
   };
 
+  readonly restartFeed: Coordination['restartFeed'] = async (request, options) => {
+    const feed = this.#permitFeeds('admin', request);
+    this.#caller.noteAccess('read', String(request.keyspace));
+    return this.#inner.restartFeed(feed, { ...this.#bind(options), owner: this.#caller.owner });
+  };
+
   readonly deleteFeed: Coordination['deleteFeed'] = async (named, options) =>
     this.#inner.deleteFeed(this.#permitFeeds('admin', named), this.#bind(options));
 

@@ -1,13 +1,19 @@
 import { RequireToken } from '@holdfast/access';
 import { Resource, RouteOptions } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
-import { Controller, Delete, Get, Param, Put } from '@nestjs/common';
+import { Controller, Delete, Get, HttpCode, Param, Post, Put } from '@nestjs/common';
 import type { CallTraits } from '../../core/run-once.ts';
 import { CoordinationEndpoint } from '../coordination/coordination-docs.ts';
 import { type CoordinationExchange, Exchange } from '../coordination/coordination-exchange.ts';
 import { KEYSPACE } from '../openapi/parts.ts';
 import { listQueuesSchema } from '../queues/queue-schema.ts';
-import { deletedSchema, feedDefinitionSchema, feedPageSchema, feedSchema } from './feed-schema.ts';
+import {
+  deletedSchema,
+  feedDefinitionSchema,
+  feedPageSchema,
+  feedRestartSchema,
+  feedSchema,
+} from './feed-schema.ts';
 
 /** Change feeds, which enqueue one message for each change of a keyspace. */
 @Controller('v1/keyspaces/:keyspace/feeds/*')
@@ -20,7 +26,7 @@ export class FeedController {
     recordedAs: 'call',
     summary: 'Create a change feed, or change its limits',
     description:
-      'It needs the role `admin` for the whole keyspace. Fails with `HF_CONFLICT` if its queue has other messages, or if the feed has failed or exists with another `queue`, `prefix`, `where` or `include_existing`.',
+      'It needs the role `admin` for the whole keyspace. Fails with `HF_CONFLICT` if its queue has other messages, or if the feed exists with another `queue`, `prefix`, `where` or `include_existing`. A failed feed stays failed.',
     body: feedDefinitionSchema,
     result: feedSchema,
   })
@@ -51,6 +57,30 @@ export class FeedController {
     throw new HoldfastError('HF_FEED_NOT_FOUND', {
       detail: `the keyspace ${named.keyspace} has no feed ${named.name}`,
     });
+  }
+
+  @Post()
+  @HttpCode(200)
+  @RequireToken()
+  @CoordinationEndpoint({
+    operationId: 'restartFeed',
+    action: 'restart',
+    recordedAs: 'call',
+    summary: 'Restart a failed change feed',
+    description:
+      'It starts at the present, without the changes that it has missed. It needs the role `admin` for the whole keyspace. Fails with `HF_FEED_NOT_FOUND` if there is no such feed, and with `HF_CONFLICT` if it has not failed.',
+    body: feedRestartSchema,
+    result: feedSchema,
+  })
+  async restart(@Exchange() exchange: CoordinationExchange): Promise<string> {
+    exchange.action('restart');
+    const request = { ...exchange.target(), ...exchange.body(feedRestartSchema) };
+    return exchange.respond(
+      await exchange.runOnce(
+        (options) => exchange.coordination.restartFeed(request, options),
+        asAdministratorOf(request.keyspace),
+      ),
+    );
   }
 
   @Delete()

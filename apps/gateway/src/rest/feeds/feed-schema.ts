@@ -24,6 +24,10 @@ export const feedDefinitionSchema = z.strictObject({
     .boolean()
     .optional()
     .describe('Begins with an event for each existing row. Default false.'),
+  omit_unchanged: z
+    .boolean()
+    .optional()
+    .describe('No event for a write that leaves the value as it was. Default false.'),
   max_backlog: z
     .int()
     .min(1)
@@ -40,12 +44,20 @@ export const feedDefinitionSchema = z.strictObject({
   backoff_ms: newMessageSchema.shape.backoff_ms,
 });
 
+export const feedRestartSchema = z.strictObject({
+  include_existing: z
+    .boolean()
+    .optional()
+    .describe('Begins with an event for each existing row. Default: as in the definition of the feed.'),
+});
+
 export const feedSchema = z
   .object({
     name: z.string(),
     ...feedDefinitionSchema.required({
       prefix: true,
       include_existing: true,
+      omit_unchanged: true,
       max_backlog: true,
       max_lag_ms: true,
     }).shape,
@@ -53,7 +65,7 @@ export const feedSchema = z
     state: z
       .enum(FEED_STATES)
       .describe(
-        '`copying`: it enqueues the existing rows. `blocked`: its queue is full. `failed`: it has stopped for good.',
+        '`copying`: it enqueues the existing rows. `blocked`: its queue is full. `failed`: it has stopped until it is restarted.',
       ),
     failure: z.enum(FEED_FAILURES).optional().describe('Why it has failed.'),
     start_revision: z.int().describe('Its events are the changes after this revision.'),

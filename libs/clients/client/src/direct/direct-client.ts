@@ -20,6 +20,7 @@ import {
 } from '@holdfast/control';
 import {
   type ChangeLogs,
+  type FeedRecovery,
   type Coordinator,
   type HoldReaper,
   type JobSchedules,
@@ -144,6 +145,11 @@ export class DirectClient extends Client {
   /** For the streams of DynamoDB. @internal */
   get changeLogs(): ChangeLogs {
     return this.#coordinator.changeLogs;
+  }
+
+  /** For backups and restores. @internal */
+  get feedRecovery(): FeedRecovery {
+    return this.#coordinator.feedRecovery;
   }
 
   /** For the admin app. @internal */

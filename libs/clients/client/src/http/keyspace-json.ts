@@ -22,6 +22,7 @@ export interface KeyspaceJson {
   readonly quota_bytes?: number;
   readonly full?: boolean;
   readonly table?: KeyspaceInfo['table'];
+  readonly restores?: KeyspaceInfo['restores'];
   readonly size?: KeyspaceInfo['size'];
   readonly revision: Revision;
 }
@@ -58,6 +59,7 @@ export function keyspaceJson(info: KeyspaceInfo): KeyspaceJson {
     ...(info.leaderZone !== undefined && { leader_zone: info.leaderZone }),
     ...(info.quotaBytes !== undefined && { quota_bytes: info.quotaBytes, full: info.isFull === true }),
     ...(info.table !== undefined && { table: { key: info.table.key } }),
+    ...(info.restores !== undefined && { restores: info.restores }),
     ...(info.size !== undefined && { size: info.size }),
     revision,
   };

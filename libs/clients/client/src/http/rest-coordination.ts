@@ -260,6 +260,13 @@ export class RestCoordination implements Coordination {
     return this.#routes.ask({ method: 'PUT', path, members, recognizesCopies: true }, options);
   }
 
+  async restartFeed(
+    ...[{ keyspace, name, ...members }, options = {}]: Parameters<Coordination['restartFeed']>
+  ): Promise<Result<'restartFeed'>> {
+    const path = `${namedPath('feeds', { keyspace, name })}:restart`;
+    return this.#routes.ask({ path, members, recognizesCopies: true }, options);
+  }
+
   async getFeed(feed: Named, options: RequestOptions = {}): Promise<Result<'getFeed'>> {
     try {
       return await this.#routes.ask({ method: 'GET', path: namedPath('feeds', feed) }, options);

@@ -137,6 +137,7 @@ function toKeyspaceInfo(json: KeyspaceJson): KeyspaceInfo {
     ...(json.quota_bytes !== undefined && { quotaBytes: json.quota_bytes }),
     ...(json.full === true && { isFull: true }),
     ...(json.table !== undefined && { table: json.table }),
+    ...(json.restores !== undefined && { restores: json.restores }),
     ...(json.size !== undefined && { size: json.size }),
     revision: json.revision,
   };

@@ -61,6 +61,7 @@ import {
   type StoredRestoreRecord,
   unlessPreconditionFailed,
 } from './restore-record.ts';
+import type { FeedContinuation } from './feed-continuation.ts';
 
 /** Contains the metadata of the cluster, which is not restored. */
 const META_RANGE = 1;
@@ -318,6 +319,7 @@ export class ClusterRestore {
   async close(
     { keyspaces, indexes, schemas }: SystemRows,
     last: readonly SystemRow[],
+    planFeeds: () => Promise<FeedContinuation>,
     onWarning?: (warning: string) => void,
   ): Promise<number> {
     const [cluster, signal] = [this.#cluster, this.#signal];
@@ -328,7 +330,8 @@ export class ClusterRestore {
       name,
       own: backedUpIndexes(indexes, id),
     }));
-    const fenced = all.filter(({ own }) => own.some(({ unique }) => unique));
+    const feeds = await planFeeds();
+    const fenced = all.filter(({ id, own }) => feeds.keyspaces.has(id) || own.some(({ unique }) => unique));
     const { fences } = cluster.client.keyspaceAdmin;
     const options = { signal, deadlineMs: RETRY_TIMEOUT_MS };
     for (const { id } of fenced) await fences.change('fence', id, 0, options);
@@ -341,6 +344,7 @@ export class ClusterRestore {
     );
     for (const { name, replication } of keyspaces)
       if (replication !== 'raft') await this.#openLeaderless(name);
+    await feeds.resume();
     for (const keyspace of all) {
       await awaitIndexes(cluster, keyspace, keyspace.own, { signal, onWarning });
       if (fenced.includes(keyspace)) await fences.change('unfence', keyspace.id, 0, options);

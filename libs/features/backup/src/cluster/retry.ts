@@ -21,30 +21,48 @@ interface RetryContext {
  * @param nodes for a read: the only ones that may run it. The first one does; after an error it becomes the last. Empty: any node
  * @throws HoldfastError the last failure; `HF_CANCELLED` when `signal` is aborted
  */
-export async function execute(
+export function execute(
   { client, clock }: RetryContext,
   operation: Operation,
   signal: AbortSignalLike | undefined,
   nodes: NodeId[] = [],
 ): Promise<OpResult> {
-  const sinceMs = clock.monotonicMs();
-  for (let attempt = 0; ; attempt++) {
-    throwIfAborted(signal);
+  return retrying({ clock }, signal, async ({ deadlineMs }) => {
     try {
       const placed = nodes.length === 0 ? operation : ({ node: nodes[0], ...operation } as Operation);
-      return await client.execute({ deadlineMs: TRY_MS, ...placed }, signal);
+      return await client.execute({ deadlineMs, ...placed }, signal);
     } catch (error) {
       if (isGone(client, operation.range)) {
         throw new HoldfastError('HF_COMPACTED', {
           detail: `range ${operation.range} was merged with another`,
         });
       }
+      nodes.push(...nodes.splice(0, 1));
+      throw error;
+    }
+  });
+}
+
+/** As {@link execute}, for any idempotent call of the client. */
+export async function retrying<R>(
+  { clock }: Pick<RetryContext, 'clock'>,
+  signal: AbortSignalLike | undefined,
+  call: (options: {
+    readonly deadlineMs: number;
+    readonly signal: AbortSignalLike | undefined;
+  }) => Promise<R>,
+): Promise<R> {
+  const sinceMs = clock.monotonicMs();
+  for (let attempt = 0; ; attempt++) {
+    throwIfAborted(signal);
+    try {
+      return await call({ deadlineMs: TRY_MS, signal });
+    } catch (error) {
       const isOver = clock.monotonicMs() - sinceMs > RETRY_TIMEOUT_MS;
       // HF_CONFLICT: a range that is being restored, which takes longer.
       const isHopeless =
         !(error instanceof HoldfastError) || !error.retryable || error.code === 'HF_CONFLICT';
       if (isHopeless || isOver) throw error;
-      nodes.push(...nodes.splice(0, 1));
       await sleep(clock, Math.max(backoffCeilingMs(PAUSE_MS, attempt), error.retryAfterMs ?? 0));
     }
   }

@@ -34,6 +34,8 @@ export interface HistoryMarker {
 export interface Manifest extends BackupInfo {
   readonly compression: BackupCodec['compression'];
   readonly marker?: HistoryMarker | undefined;
+  /** Only of a complete backup: digests of the feeds that had enqueued all its changes. See `cluster/feed-continuation.ts`. */
+  readonly caughtUpFeeds?: readonly string[];
   readonly parts: readonly PartRecord[];
 }
 
@@ -180,7 +182,7 @@ export function toBackupInfo(backup: BackupInfo): BackupInfo {
   };
 }
 
-function sha256Hex(codec: Pick<BackupCodec, 'hash'>, bytes: Uint8Array): string {
+export function sha256Hex(codec: Pick<BackupCodec, 'hash'>, bytes: Uint8Array): string {
   const hash = codec.hash();
   hash.update(bytes);
   return hash.digest();

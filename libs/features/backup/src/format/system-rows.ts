@@ -18,7 +18,7 @@ import {
   WEBHOOK_PREFIX,
 } from '@holdfast/catalog';
 import type { AbortSignalLike } from '@holdfast/client';
-import { decodeUtf8, utf8 } from '@holdfast/io';
+import { decodeUtf8, utf8, decodeJsonObject } from '@holdfast/io';
 import { isInternalKeyspace } from '@holdfast/wire';
 import type { Manifest } from './manifest.ts';
 import { type PartSource, rowsAt } from './row-stream.ts';
@@ -26,6 +26,8 @@ import { readStoredValue, type StoredValue } from './stored-value.ts';
 
 /** The restored metadata of a cluster. The members are those of the new cluster. */
 export interface SystemRows {
+  /** The jobs of the kind `statement` that had not ended. Jobs are not restored. */
+  readonly unfinishedStatements: readonly { readonly id: string; readonly query: string }[];
   /** Including the internal ones. */
   readonly keyspaces: readonly KeyspaceRecord[];
   readonly indexes: readonly IndexRecord[];
@@ -63,6 +65,7 @@ export async function systemRowsAt(
   const apiKeys: SystemRow[] = [];
   const dynamoDbCredentials: SystemRow[] = [];
   const keyspaceEnds: SystemRow[] = [];
+  const unfinishedStatements: SystemRows['unfinishedStatements'][number][] = [];
   const use = (row: { readonly key: Uint8Array; readonly value: Uint8Array }): undefined => {
     const name = decodeUtf8(row.key) ?? '';
     const stored = readStoredValue(row.value);
@@ -84,6 +87,10 @@ export async function systemRowsAt(
       dynamoDbCredentials.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(KEYSPACE_ENDS)) {
       if (decodeKeyspaceEnd(stored.value).endedMs > 0) keyspaceEnds.push({ key: utf8(name), ...stored });
+    } else if (name.startsWith('job/')) {
+      const { id = '', kind, endedAtMs, parameters }: StoredJob = decodeJsonObject(stored.value) ?? {};
+      if (kind === 'statement' && endedAtMs === undefined)
+        unfinishedStatements.push({ id, query: parameters?.query ?? '' });
     } else if (name.startsWith(WEBHOOK_PREFIX)) {
       webhooks.push({ key: utf8(name), ...stored });
     }
@@ -102,6 +109,7 @@ export async function systemRowsAt(
     apiKeys,
     dynamoDbCredentials,
     keyspaceEnds,
+    unfinishedStatements,
     webhooks:
       webhooks.length === 0
         ? []
@@ -118,4 +126,12 @@ function filterVisible(
   if (state === 'active') return staging === undefined ? [record] : [];
   const next = successor === undefined ? undefined : records.get(successor);
   return next === undefined ? [] : [{ ...next, name, origin, staging: undefined, fenced: undefined }];
+}
+
+/** The members that are read here of the record of a job. */
+interface StoredJob {
+  readonly id?: string;
+  readonly kind?: string;
+  readonly endedAtMs?: number;
+  readonly parameters?: { readonly query?: string };
 }

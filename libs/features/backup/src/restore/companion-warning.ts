@@ -22,6 +22,6 @@ export async function warnOfCompanion(
   await rows.return(undefined);
   if (done === true) return;
   onWarning?.(
-    `The queues, locks and rate limits of ${selection.keyspace.name} in the backup are not restored, and the present ones stay. Only a restore of everything includes them.`,
+    `The feeds, schedules, queues, locks and rate limits of ${selection.keyspace.name} in the backup are not restored, and the present ones stay. Only a restore of everything includes them.`,
   );
 }

@@ -283,6 +283,14 @@ describe('a restore into a new cluster', () => {
           key: utf8('api-key/ab'),
           value: utf8('{}'),
         });
+        await source.client.execute({
+          kind: OpKind.put,
+          keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId,
+          key: utf8('job/1'),
+          value: utf8(
+            '{"id": "1", "kind": "statement", "parameters": {"query": "DELETE FROM a WHERE TRUE"}}',
+          ),
+        });
         for (const id of ['ab', 'root'])
           await source.client.jobSchedules.put(`of-${id}`, YEARLY, { id, tenant: 'a' });
         return createBackup(source.backups);
@@ -290,18 +298,18 @@ describe('a restore into a new cluster', () => {
       const target = new World(2, source.objects);
       await target.run(async () => {
         await target.client.jobSchedules.put('installed', YEARLY, { id: 'root', tenant: 'root' });
-        const warnings: string[] = [];
-        await restoreBackup(target.backups, {
-          backup,
-          apiKeys,
-          onWarning: (text) => void warnings.push(text),
-        });
+        const { attention } = await restoreBackup(target.backups, { backup, apiKeys });
         await sleep(target.backups.clock, 5000);
         expect(await target.client.jobSchedules.list()).toMatchObject([
           { name: 'of-ab', owner: { id: 'ab' }, failure: apiKeys ? undefined : 'its API key does not exist' },
           { name: 'of-root', failure: undefined },
         ]);
-        expect(warnings.join().includes('set them again: of-ab (jobs).')).toBe(!apiKeys);
+        expect(attention.at(-1)?.command).toBe(
+          "# holdfast job start statement 'query=DELETE FROM a WHERE TRUE'",
+        );
+        expect(attention.some(({ command }) => command.includes('holdfast job schedule set of-ab'))).toBe(
+          !apiKeys,
+        );
       });
     },
   );

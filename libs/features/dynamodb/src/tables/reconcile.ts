@@ -63,3 +63,12 @@ async function reconcileLogs(call: Call, { keyspace, definition: { streams } }: 
       await changeLogs.open({ keyspace: keyspace.name, name: label }, { ...call.remaining, owner });
   }
 }
+
+/** Reads a table, whose stream counts as disabled if its change log has failed. A new stream can then be enabled. */
+export async function readWithStreamState(call: Call, name: string): Promise<Table> {
+  const table = await call.read(name);
+  if (table.enabledStream === undefined) return table;
+  const log = { keyspace: table.keyspace.name, name: table.enabledStream.label };
+  const info = await call.retrying(() => call.cluster.changeLogs.get(log, call.remaining));
+  return info?.state === 'failed' ? table.withoutStream() : table;
+}

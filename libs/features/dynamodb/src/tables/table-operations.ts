@@ -17,7 +17,7 @@ import {
   updateShape,
 } from './definition.ts';
 import { describeTable } from './description.ts';
-import { reconcile, reconcileStreams } from './reconcile.ts';
+import { reconcile, reconcileStreams, readWithStreamState } from './reconcile.ts';
 import { ACCOUNT, Table, type TableDefinition, toKeyspaceName } from './table.ts';
 import { STALE_MS } from './table-cache.ts';
 
@@ -81,7 +81,7 @@ export async function createTable(call: Call, json: unknown): Promise<object> {
 
 /** It also completes a change whose gateway has failed. */
 export async function readTable(call: Call, json: unknown): Promise<object> {
-  const table = await call.read(readShape(named, json).TableName);
+  const table = await readWithStreamState(call, readShape(named, json).TableName);
   const building = await reconcile(call, table);
   const describe = () => {
     // A table whose size takes long is described without it.
@@ -255,7 +255,7 @@ async function change(
   const { id } = await findTarget(call, name);
   const own = toHex(call.toKey(call.identify(), 0).subarray(0, 8));
   for (let attempt = 0; ; attempt++) {
-    const before = await call.read(name);
+    const before = await readWithStreamState(call, name);
     const { keyspace, definition } = before;
     if (keyspace.id !== id) throw notFound(`Table: ${name} not found`);
     call.rights.permit('admin', keyspace);

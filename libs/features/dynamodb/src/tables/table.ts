@@ -74,7 +74,10 @@ export class Table {
   readonly revision: number;
   readonly definition: TableDefinition;
 
-  private constructor(info: KeyspaceInfo, stored: TableDefinition) {
+  private constructor(
+    info: Pick<KeyspaceInfo, 'name' | 'id'> & { readonly revision: number },
+    stored: TableDefinition,
+  ) {
     const streams = stored.streams.map((one) => ({
       ...one,
       isEnabled: one.isEnabled && one.keyspaceId === info.id,
@@ -91,6 +94,12 @@ export class Table {
   static of(info: KeyspaceInfo | undefined): Table | undefined {
     if (info?.table === undefined || info.state !== 'active' || info.staging !== undefined) return undefined;
     return new Table(info, info.table as TableDefinition);
+  }
+
+  /** The same table with its stream disabled. */
+  withoutStream(): Table {
+    const streams = this.definition.streams.map((one) => ({ ...one, isEnabled: false }));
+    return new Table({ ...this.keyspace, revision: this.revision }, { ...this.definition, streams });
   }
 
   get key(): KeySchema {

@@ -81,3 +81,27 @@ it('refuses rows that are no items of the table, and the replacement of a protec
   await expect(restore({ rollback: true })).rejects.toThrow('deletion protection');
   expect(await world.settle(world.client.keyspace('items').count({ prefix: '' }))).toBe(0);
 });
+
+it('describes a stream that a restore has ended as disabled, and enables a new one', async () => {
+  const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
+  const [source, target] = [1, 2].map((seed) => new BackupCluster(seed, objects));
+  const StreamSpecification = { StreamEnabled: true, StreamViewType: 'KEYS_ONLY' };
+  const { TableDescription: before } = await new Tables(source, source.client).create(
+    { id: 'S' },
+    { StreamSpecification },
+  );
+  // It expires before the restore, so the stream would lack its removal.
+  await source.settle(source.client.keyspace('items').set('a', { id: 'a' }, { ttlMs: 10_000 }));
+  const { id: backup } = await source.settle(createBackup(source.backups), WAIT_MS);
+  await target.pass(60_000);
+  const { attention } = await target.settle(restoreBackup(target.backups, { backup }), WAIT_MS);
+  expect(attention).toMatchObject([
+    { kind: 'stream', command: expect.stringContaining('--table-name items') },
+  ]);
+  const tables = new Tables(target, target.client);
+  expect((await tables.send('DescribeTable')).Table).toMatchObject({ StreamSpecification: undefined });
+  await tables.send('UpdateTable', { StreamSpecification });
+  const { Table: after } = await tables.send('DescribeTable');
+  expect(after).toMatchObject({ StreamSpecification });
+  expect(after.LatestStreamArn).not.toBe(before.LatestStreamArn);
+});

@@ -26,6 +26,7 @@ import {
   wantedVoters,
   schemaUsersKey,
   findExceededBound,
+  type KeyspaceRestore,
 } from '@holdfast/catalog';
 import type { KeyspaceId, NodeId, Revision } from '@holdfast/io';
 import type { RequestedStep, Transport, CallOptions } from '@holdfast/transport';
@@ -57,8 +58,8 @@ import {
 type Stored = StoredRecord<KeyspaceRecord>;
 
 const DEFAULT_NAME = 'default';
-/** How often the creation of an internal keyspace is tried while the record of its owner keeps changing. */
-const OPEN_ATTEMPTS_MAX = 4;
+/** How often a write is tried while the record of a keyspace that it depends on keeps changing. */
+const ATTEMPTS_MAX = 4;
 
 /**
  * Changes the records of keyspaces in the system keyspace. Beyond {@link Keyspaces}, it has the steps of restores,
@@ -139,7 +140,7 @@ export class KeyspaceAdmin implements DirectKeyspaces {
    * @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`; `HF_UNSUPPORTED` for a leaderless keyspace; `HF_CONFLICT` as {@link openLeases}
    */
   async openCompanion(name: string, grantedId: number | undefined, options: CallOptions): Promise<string> {
-    for (let attempt = 0; attempt < OPEN_ATTEMPTS_MAX; attempt++) {
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const owner = await this.#active(name, options);
       const { id, origin = id, staging, replication } = owner.record;
       // A staging keyspace can take over the origin of another one, and would leave its companion behind.
@@ -311,6 +312,21 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     return this.#records.write(keyspaceRecordKey(name), 0, [putStep(record), changed], options, counted);
   }
 
+  /** Changes {@link KeyspaceRecord.restores}, unless the keyspace has been deleted or replaced. */
+  async changeRestores(
+    { name, id }: Pick<KeyspaceInfo, 'name' | 'id'>,
+    change: (restores: readonly KeyspaceRestore[]) => readonly KeyspaceRestore[],
+    options: CallOptions = {},
+  ): Promise<void> {
+    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+      const stored = await this.#read(name, options);
+      if (stored?.record.id !== id || stored.record.state !== 'active') return;
+      const record = { ...stored.record, restores: change(stored.record.restores ?? []) };
+      if ((await this.#change(record, stored.revision, options)) !== undefined) return;
+    }
+    throw new HoldfastError('HF_CONFLICT');
+  }
+
   /** Records whether a keyspace exceeds its quota, unless its record has changed since this revision. */
   async setFull({ name, revision }: KeyspaceInfo, isFull: boolean): Promise<void> {
     await checkNotRestoring(this.#transport, {});
@@ -476,7 +492,11 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     const endedMs = (await ends.read(endedKeyspaceKey(name), options))?.record.endedMs ?? 0;
     const staging = await this.#read(successor, options);
     if (staging?.record.staging === 'switching') {
-      const next = { ...staging.record, origin, replacedAt: revision };
+      // The latest restore is the one that takes effect here.
+      const restores = staging.record.restores?.map((one, i, { length }) =>
+        i === length - 1 ? { ...one, until: revision } : one,
+      );
+      const next = { ...staging.record, origin, replacedAt: revision, restores };
       const steps = [...renaming(next, name), ...ending(record, endedMs)];
       if ((await this.#write(name, revision, steps, options, staging)) !== undefined) return;
     }

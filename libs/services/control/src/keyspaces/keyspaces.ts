@@ -93,6 +93,11 @@ export interface KeyspaceInfo extends Required<
   readonly revision: Revision;
   /** After a restore has replaced the keyspace: its first id. Not reported over a gateway. */
   readonly origin?: number | undefined;
+  /**
+   * Its latest restores, the oldest first. Each has undone the changes with revisions above `after` and up to `until`: all of them if
+   * `whole` is true, and otherwise those of some rows. Absent: none.
+   */
+  readonly restores?: KeyspaceRecord['restores'];
   /** Only of a temporary keyspace of a restore or a drill. Not reported over a gateway. */
   readonly staging?: StagingState | undefined;
   /** Only of a table of DynamoDB. A gateway reports only its key attributes. */

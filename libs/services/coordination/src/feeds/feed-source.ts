@@ -1,4 +1,3 @@
-import { CLUSTER_RESTORE_KEY, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { compareBytes, copyBytes, fromHex, type KeyspaceId, type Random, toHex, utf8 } from '@holdfast/io';
 import type { ChangeRecord } from '@holdfast/transport';
 import { hasCode, OpKind, wallMsOfRevision } from '@holdfast/wire';
@@ -20,6 +19,7 @@ import {
 } from './feed.ts';
 import type { FeedDefinition, FeedFailure } from './feed-types.ts';
 import { type Destination, EVENTS_MAX, QueueDestination } from './queue-destination.ts';
+import { changesValue } from './unchanged.ts';
 
 /** Without events, the checkpoint is stored so often. All durations are in milliseconds. */
 const IDLE_COMMIT_MS = 10_000;
@@ -96,7 +96,7 @@ class FeedRun {
   /** @throws any error after which another run can continue */
   async runUntilStopped(): Promise<FeedFailure | 'ended'> {
     for (let attempts = 1; ; attempts++) {
-      if (await this.#isRestored(this.#run.call())) return 'restored';
+      if (await this.#isReplaced(this.#run.call())) return 'restored';
       const before = this.#checkpoint;
       try {
         while (this.#checkpoint.copyFrom !== undefined) await this.#copyPage(this.#checkpoint.copyFrom);
@@ -114,15 +114,16 @@ class FeedRun {
     }
   }
 
-  /** Restored rows have old revisions, so no watch reports them. */
-  async #isRestored(call: Call): Promise<boolean> {
-    const key = CLUSTER_RESTORE_KEY;
-    const [restore, current] = await Promise.all([
-      call.execute({ kind: OpKind.get, keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key }),
-      // Any key shows which keyspace has the name.
-      call.execute({ kind: OpKind.getRevision, keyspace: this.#run.record.keyspace, key }),
-    ]);
-    return restore.revision > this.#checkpoint.startRevision || (current.keyspaceId ?? 0) > this.#keyspace;
+  /** A restore stops the feeds of the keyspace that it replaces, but it can be killed before that. */
+  async #isReplaced(call: Call): Promise<boolean> {
+    // Any key shows which keyspace has the name.
+    const key = Uint8Array.of(0);
+    const current = await call.execute({
+      kind: OpKind.getRevision,
+      keyspace: this.#run.record.keyspace,
+      key,
+    });
+    return (current.keyspaceId ?? 0) > this.#keyspace;
   }
 
   async #copyPage(from: string): Promise<void> {
@@ -189,11 +190,14 @@ class FeedRun {
     const changes = buffer.peek(Math.min(this.#window, room));
     const versions = await this.#readOldVersions(changes);
     const batch = this.#destination.begin();
+    const { omitUnchanged = false } = this.#run.record.definition;
     let count = 0;
     for (; count < changes.length; count++) {
       const old = versions[count];
       if (old === 'dropped') break;
-      if (old !== 'done' && !batch.add(selectEvents(toEvents(changes[count], old), this.#where))) break;
+      if (old === 'done') continue;
+      const events = selectEvents(toEvents(changes[count], old), this.#where);
+      if (!batch.add(omitUnchanged ? events.filter(changesValue) : events)) break;
     }
     this.#window = Math.min(
       EVENTS_MAX,

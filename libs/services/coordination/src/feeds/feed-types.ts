@@ -14,6 +14,8 @@ export interface FeedSelection {
 }
 
 export interface FeedDefinition extends FeedSelection {
+  /** No event for a write that leaves the value as it was, so that a worker can write a derived field back. */
+  readonly omitUnchanged: boolean;
   /** The feed waits while its queue has this many messages in any state. */
   readonly maxBacklog: number;
   /** The feed fails when it is further behind, in milliseconds. */
@@ -28,6 +30,11 @@ export type FeedRequest = Named &
     readonly [Name in Exclude<keyof FeedDefinition, 'queue'>]?: FeedDefinition[Name] | undefined;
   };
 
+export interface FeedRestart extends Named {
+  /** Begins with an event for each row that exists. Default: as in the definition of the feed. */
+  readonly includeExisting?: boolean | undefined;
+}
+
 export const FEED_STATES = ['copying', 'running', 'blocked', 'failed'] as const;
 export const FEED_FAILURES = ['lag_exceeded', 'history_lost', 'restored'] as const;
 export type FeedFailure = (typeof FEED_FAILURES)[number];
@@ -36,11 +43,11 @@ export interface FeedInfo extends FeedDefinition {
   readonly name: string;
   /** Who has put it last. Undefined: a client of the data nodes. */
   readonly owner?: OwnerInfo | undefined;
-  /** `copying`: it enqueues the existing rows. `blocked`: its queue is full. `failed`: it has stopped for good. */
+  /** `copying`: it enqueues the existing rows. `blocked`: its queue is full. `failed`: it has stopped until it is restarted. */
   readonly state: (typeof FEED_STATES)[number];
   /**
    * `lag_exceeded`: it was more than `maxLagMs` behind. `history_lost`: the nodes no longer have its next changes. `restored`: a
-   * restore has replaced the keyspace.
+   * restore has replaced the keyspace, or the backup lacks changes that the feed had not enqueued.
    */
   readonly failure?: FeedFailure | undefined;
   /** Its events are the changes after this revision, and the existing rows are those at it. */

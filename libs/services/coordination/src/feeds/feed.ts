@@ -44,6 +44,7 @@ export interface StoredFeed extends FeedDefinition {
 
 /** What a run needs to know of a feed or a change log. */
 export interface FollowedChanges extends Pick<StoredFeed, 'prefix' | 'program' | 'maxLagMs'> {
+  readonly omitUnchanged?: boolean;
   /** It ends when it has all changes up to this revision. Default: never. */
   readonly endRevision?: number | undefined;
 }
@@ -61,7 +62,11 @@ export interface FeedCheckpoint extends Pick<FeedInfo, 'startRevision' | 'revisi
 /** Fills in the defaults. @throws HoldfastError `HF_BAD_REQUEST` */
 export function toDefinition(request: FeedRequest): FeedDefinition {
   const { queue, prefix = '', where, includeExisting = false, maxAttempts, backoffMs } = request;
-  const { maxBacklog = FEED_BACKLOG_DEFAULT, maxLagMs = FEED_LAG_MS_DEFAULT } = request;
+  const {
+    maxBacklog = FEED_BACKLOG_DEFAULT,
+    maxLagMs = FEED_LAG_MS_DEFAULT,
+    omitUnchanged = false,
+  } = request;
   checkName('the queue', queue);
   if ((encodeUtf8(prefix)?.length ?? Number.POSITIVE_INFINITY) > FEED_PREFIX_BYTES_MAX)
     throw badRequest(`the prefix must have at most ${FEED_PREFIX_BYTES_MAX} bytes of UTF-8`);
@@ -70,7 +75,17 @@ export function toDefinition(request: FeedRequest): FeedDefinition {
   checkInteger('the number of attempts', maxAttempts ?? 1, 1, ATTEMPTS_MAX);
   checkInteger('the back-off', backoffMs ?? 0, 0, BACKOFF_MS_MAX);
 
-  return { queue, prefix, where, includeExisting, maxBacklog, maxLagMs, maxAttempts, backoffMs };
+  return {
+    queue,
+    prefix,
+    where,
+    includeExisting,
+    omitUnchanged,
+    maxBacklog,
+    maxLagMs,
+    maxAttempts,
+    backoffMs,
+  };
 }
 
 /** @returns {@link StoredFeed.program} @throws HoldfastError `HF_BAD_REQUEST`, `HF_QUERY_INVALID`, `HF_QUERY_TOO_LARGE` */

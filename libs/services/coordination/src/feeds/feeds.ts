@@ -23,7 +23,14 @@ import {
   type StoredFeed,
   compileWhere,
 } from './feed.ts';
-import type { FeedDefinition, FeedFailure, FeedInfo, FeedPage, FeedRequest } from './feed-types.ts';
+import type {
+  FeedDefinition,
+  FeedFailure,
+  FeedInfo,
+  FeedPage,
+  FeedRequest,
+  FeedRestart,
+} from './feed-types.ts';
 
 /** The requests for change feeds. */
 export class Feeds {
@@ -53,7 +60,10 @@ export class Feeds {
         nowMs = reading.nowMs;
         const old = reading.record;
         if (old === undefined) {
-          if (start === undefined) throw conflict(`the feed ${name} was deleted during the request`);
+          if (start === undefined)
+            throw new HoldfastError('HF_CONFLICT', {
+              detail: `the feed ${name} was deleted during the request`,
+            });
           putHold(draft, id, start, definition);
           const program = await this.#compile(request, start.keyspaceId, draft, call);
           await claimQueue(draft, new QueueKeys(id.companion, definition.queue), definition.prefix, call);
@@ -64,18 +74,39 @@ export class Feeds {
           throw conflict(
             `the feed ${name} has another queue, prefix, condition or beginning: delete it first`,
           );
-        // A deployment that repeats its request must not hide the gap.
-        if (old.failure !== undefined)
-          throw conflict(`the feed ${name} has failed (${old.failure}): delete it first`);
         const changed = { ...definition, program: old.definition.program };
         if (JSON.stringify(old.definition) === JSON.stringify(changed)) return undefined;
         // A blocked feed commits nothing, so it would not apply a new limit of lag to its hold.
-        putHold(draft, id, old.checkpoint, definition);
+        if (old.failure === undefined) putHold(draft, id, old.checkpoint, definition);
         return { definition: changed };
       },
       call,
     );
     return toInfo(record, uptime, nowMs);
+  }
+
+  async restart(request: FeedRestart, call: Call): Promise<FeedInfo> {
+    const { keyspace, name } = request;
+    const id = { companion: await this.#directory.companion(keyspace, call), kind: FEED_KIND.name, name };
+    const { record } = await this.#producers.put(
+      request,
+      async ({ record: old }, draft) => {
+        if (old === undefined)
+          throw new HoldfastError('HF_FEED_NOT_FOUND', { detail: `there is no feed ${name}` });
+        if (old.failure === undefined)
+          throw conflict(`the feed ${name} has not failed, and a restart would skip its next changes`);
+        const { prefix, where } = old.definition;
+        const { includeExisting = old.definition.includeExisting } = request;
+        const checkpoint = await this.#findStart(keyspace, { prefix, includeExisting }, call);
+        // A restore can have replaced the schema.
+        const program = await this.#compile({ keyspace, where }, checkpoint.keyspaceId, draft, call);
+        putHold(draft, id, checkpoint, old.definition);
+        if (includeExisting) draft.requireQuota();
+        return { definition: { ...old.definition, program }, checkpoint, verb: 'restart' };
+      },
+      call,
+    );
+    return toInfo(record, [], wallMsOfRevision(record.revision));
   }
 
   async get(named: Named, call: Call): Promise<FeedInfo | undefined> {
@@ -113,7 +144,7 @@ export class Feeds {
 
   /** Compiles the condition of a new feed, whose transaction then requires that the schema is unchanged: see {@link schemaUsersKey}. */
   async #compile(
-    { keyspace: named, where }: FeedRequest,
+    { keyspace: named, where }: Pick<FeedRequest, 'keyspace' | 'where'>,
     keyspaceId: number,
     draft: Draft,
     call: Call,
@@ -137,7 +168,7 @@ export class Feeds {
 
   async #findStart(
     named: Named['keyspace'],
-    definition: FeedDefinition,
+    definition: Pick<FeedDefinition, 'prefix' | 'includeExisting'>,
     call: Call,
   ): Promise<FeedCheckpoint> {
     const { prefix, includeExisting } = definition;
@@ -174,7 +205,7 @@ function describe({ queue, prefix, where, includeExisting }: StoredFeed): object
 }
 
 function conflict(detail: string): HoldfastError {
-  return new HoldfastError('HF_CONFLICT', { detail });
+  return new HoldfastError('HF_CONFLICT', { detail, retryable: false });
 }
 
 function toInfo(record: ProducerRecord<StoredFeed, FeedCheckpoint>, uptime: Uptime, nowMs: number): FeedInfo {

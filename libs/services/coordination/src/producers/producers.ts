@@ -47,6 +47,8 @@ export interface ProducerChange<Definition, Checkpoint> {
    * runner that advances it.
    */
   readonly checkpoint?: Checkpoint | undefined;
+  /** Of the action in the audit log. Default: `set`. */
+  readonly verb?: string;
 }
 
 export interface ProducerPage<Definition, Checkpoint> {
@@ -113,7 +115,7 @@ export class Producers<Definition, Checkpoint> {
       if (old?.owner !== undefined && old.owner.id !== owner?.id) draft.delete(toOwnerEntry(id, old.owner));
       if (owner !== undefined)
         draft.put(toOwnerEntry(id, owner), { ...id, keyspace, owner: owner.id } satisfies OwnedProducer);
-      this.#record(draft, 'set', id.name, row);
+      this.#record(draft, change?.verb ?? 'set', id.name, row);
       if (checkpoint !== undefined)
         draft.check(rows.progress, old?.progressRevision ?? false).put(rows.progress, { checkpoint });
       const { succeeded, revision } = await call.commit(draft);
@@ -180,7 +182,7 @@ export class Producers<Definition, Checkpoint> {
   /** @param verb of the action in the audit log */
   #record(
     draft: Draft,
-    verb: 'set' | 'delete',
+    verb: string,
     name: string,
     { keyspace, definition, owner }: DefinitionRow<Definition>,
   ): void {

@@ -60,6 +60,22 @@ function toBackups(
 }
 
 describe('a change feed', () => {
+  it('omits writes of the same value, after a put has asked for that', () =>
+    inCluster(async (db) => {
+      const shop = await open(db);
+      await shop.feeds.put('all', { queue: 'events' });
+      await shop.feeds.put('all', { queue: 'events', omitUnchanged: true });
+      await shop.set('a', { n: 1 });
+      for (const _ of range(3)) await shop.update('a', { twice: 2 });
+      await shop.set('a', { twice: 2, n: 1 });
+      await shop.delete('a');
+      expect((await drain(shop)).map((event) => event.new?.value)).toEqual([
+        { n: 1 },
+        { n: 1, twice: 2 },
+        undefined,
+      ]);
+    }));
+
   it('has one event with the old and the new value for every kind of change', () =>
     inCluster(async (db, world) => {
       const shop = await open(db);
@@ -239,7 +255,7 @@ describe('a change feed that is behind', () => {
       }, BRIEF),
   );
 
-  it('fails beyond its lag, releases the history, and stays failed', () =>
+  it('fails beyond its lag, releases the history, and stays failed until a restart', () =>
     inCluster(async (db, world) => {
       const shop = await open(db);
       const options = { queue: 'events', maxBacklog: 1, maxLagMs: 60_000 };
@@ -251,8 +267,15 @@ describe('a change feed that is behind', () => {
       expect(await reach(world, shop, 'failed')).toMatchObject({ failure: 'lag_exceeded', events: 1 });
       await world.sleep(1000);
       await expect(shop.get('a', { revision })).rejects.toMatchObject({ code: 'HF_COMPACTED' });
-      await expect(shop.feeds.put('all', options)).rejects.toMatchObject({ code: 'HF_CONFLICT' });
+      expect(await shop.feeds.put('all', options)).toMatchObject({ state: 'failed' });
+      await expect(shop.feeds.put('all', { queue: 'other' })).rejects.toMatchObject({
+        code: 'HF_CONFLICT',
+        retryable: false,
+      });
       expect((await drain(shop)).map(brief)).toEqual([['put', 'a', undefined, 1]]);
+      expect(await shop.feeds.restart('all')).toMatchObject({ state: 'running' });
+      await shop.set('a', 3);
+      expect((await drain(shop)).map(brief)).toEqual([['put', 'a', 2, 3]]);
     }, BRIEF));
 
   it('fails instead of skipping when the nodes have dropped its changes', () =>
@@ -291,27 +314,63 @@ describe('a restore', () => {
         ['put', 'q/b', 3, 2],
       ]);
       await restoreBackup(backups, { part: { keyspace: 'shop' }, rollback: true });
-      expect(await reach(world, shop, 'failed')).toMatchObject({ failure: 'restored' });
-      await shop.feeds.delete('all');
-      await shop.feeds.put('all', { queue: 'events', includeExisting: true });
+      expect(await shop.feeds.put('all', { queue: 'events' })).toMatchObject({
+        state: 'failed',
+        failure: 'restored',
+      });
+      await shop.feeds.restart('all', { includeExisting: true });
       expect((await drain(shop)).map(({ key }) => key)).toEqual(['p/a', 'q/b']);
     }));
 
-  it('of the whole cluster brings the queue back, and the feed as failed', FULL_SCALE_ONLY, async () => {
-    const disk = new SimDisk({ seed: 1 });
-    let fromCluster = '';
-    await inCluster(async (db, world) => {
-      const shop = await open(db);
-      await shop.feeds.put('all', { queue: 'events', maxBacklog: 1 });
-      for (const n of range(2)) await shop.set('a', n);
-      await reach(world, shop, 'blocked');
-      fromCluster = (await createBackup(toBackups(db, world, disk), {})).identity;
-    });
-    await inCluster(async (db, world) => {
-      await restoreBackup(toBackups(db, world, disk), { fromCluster });
-      const shop = db.keyspace('shop');
-      expect(await reach(world, shop, 'failed')).toMatchObject({ failure: 'restored', events: 1 });
-      expect((await drain(shop)).map(brief)).toEqual([['put', 'a', undefined, 0]]);
-    });
-  });
+  it.each([false, true])(
+    'of the whole cluster continues exactly the feeds that miss nothing (increment: %s)',
+    FULL_SCALE_ONLY,
+    async (incremental) => {
+      const disk = new SimDisk({ seed: 1 });
+      const names = ['deleted', 'expired', 'quiet', 'written'];
+      let [fromCluster, endMs] = ['', 0];
+      await inCluster(async (db, world) => {
+        const [shop, backups] = [await open(db), toBackups(db, world, disk)];
+        for (const name of names) {
+          await shop.feeds.put(name, {
+            queue: name === 'quiet' ? 'events' : name,
+            prefix: name,
+            maxBacklog: 1,
+          });
+          await shop.set(name, 1, { ttlMs: name === 'expired' ? 30_000 : 86_400_000 });
+        }
+        await world.sleep(2000);
+        if (incremental) await createBackup(backups, {});
+        // The queues are full, so these changes are in none.
+        await shop.delete('deleted');
+        await shop.set('written', 2);
+        fromCluster = (await createBackup(backups, { incremental })).identity;
+        endMs = world.nowMs;
+      });
+      await inCluster(async (db, world) => {
+        await world.sleep(endMs + 30_000 - world.nowMs);
+        const shop = db.keyspace('shop');
+        // The application is waiting, and writes as soon as it can.
+        const write = async (): Promise<unknown> =>
+          shop.set('quiet', 2).catch(() => world.sleep(1).then(write));
+        const [{ attention }] = await Promise.all([
+          restoreBackup(toBackups(db, world, disk), { fromCluster }),
+          write(),
+        ]);
+        expect(attention.map(({ command }) => command)).toEqual(
+          ['deleted', 'expired', 'written'].map((name) => `holdfast feed restart ${name} --keyspace shop`),
+        );
+        expect((await drain(shop)).map(brief)).toEqual([
+          ['put', 'quiet', undefined, 1],
+          ['put', 'quiet', 1, 2],
+        ]);
+        expect((await Array.fromAsync(shop.feeds.list())).map(({ failure }) => failure)).toEqual([
+          'restored',
+          'restored',
+          undefined,
+          'restored',
+        ]);
+      });
+    },
+  );
 });

@@ -30,6 +30,7 @@ class AsyncFeeds:
         prefix: str | None = None,
         where: str | None = None,
         include_existing: bool | None = None,
+        omit_unchanged: bool | None = None,
         max_backlog: int | None = None,
         max_lag_ms: int | None = None,
         max_attempts: int | None = None,
@@ -38,20 +39,34 @@ class AsyncFeeds:
     ) -> Feed:
         """Creates a feed, or changes its limits. It needs the role `admin`.
 
-        Raises `HF_CONFLICT` if the feed has failed, or exists with another `queue`, `prefix`, `where` or
-        `include_existing`.
+        With `omit_unchanged`, a write of the same value has no event. A failed feed stays failed.
+        Raises `HF_CONFLICT` if it exists with another `queue`, `prefix`, `where` or `include_existing`.
         """
         body = present(
             queue=queue,
             prefix=prefix,
             where=where,
             include_existing=include_existing,
+            omit_unchanged=omit_unchanged,
             max_backlog=max_backlog,
             max_lag_ms=max_lag_ms,
             max_attempts=max_attempts,
             backoff_ms=backoff_ms,
         )
         request = Request("PUT", self._path(name), "unrepeatable", given(options, CallOptions), body=body)
+        request.recognizes_copies = True
+        return from_json(Feed, (await self._transport.send(request, shapes.FEED)).json)
+
+    async def restart(
+        self, name: str, *, include_existing: bool | None = None, **options: Unpack[CallOptions]
+    ) -> Feed:
+        """Starts a failed feed again at the present, without the changes that it has missed.
+
+        `include_existing` defaults to the definition of the feed. It needs the role `admin`.
+        Raises `HF_FEED_NOT_FOUND`, or `HF_CONFLICT` if the feed has not failed.
+        """
+        path, body = f"{self._path(name)}:restart", present(include_existing=include_existing)
+        request = Request("POST", path, "unrepeatable", given(options, CallOptions), body=body)
         request.recognizes_copies = True
         return from_json(Feed, (await self._transport.send(request, shapes.FEED)).json)
 

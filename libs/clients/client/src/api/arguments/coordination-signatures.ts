@@ -16,6 +16,7 @@ import {
   type ScheduleDefinition,
   VISIBILITY_MS_MAX,
   MESSAGES_MAX,
+  type FeedRestart,
 } from '@holdfast/coordination';
 import type { Delivery, Fence, LockName, MessageStep, Named, NewMessage } from '@holdfast/transport';
 import {
@@ -65,6 +66,7 @@ const FEED: Fields<Omit<FeedRequest, keyof Named>> = {
   prefix: unicode,
   where: unicode,
   includeExisting: boolean,
+  omitUnchanged: boolean,
   maxBacklog: number,
   maxLagMs: number,
   maxAttempts: number,
@@ -191,6 +193,10 @@ export const COORDINATION: Signatures<Coordination> = {
   }),
   purge: rejects({ request: named<PurgeRequest>({ deletesQueue: boolean }), options: requestOptions }),
   putFeed: rejects({ request: named<FeedRequest>(FEED, 'queue'), options: requestOptions }),
+  restartFeed: rejects({
+    request: named<FeedRestart>({ includeExisting: boolean }),
+    options: requestOptions,
+  }),
   getFeed: rejects({ feed: queue, options: requestOptions }),
   deleteFeed: rejects({ feed: queue, options: requestOptions }),
   listFeeds: rejects({
@@ -311,6 +317,7 @@ export const QUEUE = {
 };
 export const FEEDS = {
   put: rejects({ name: string, feed: object(FEED, 'queue'), options: callOptions }),
+  restart: rejects({ name: string, options: options({ ...CALL, includeExisting: boolean }) }),
   get: rejects({ name: string, options: callOptions }),
   delete: rejects({ name: string, options: callOptions }),
   list: throws({ options: callOptions }),

@@ -59,14 +59,29 @@ export class Feeds {
   }
 
   /**
-   * Creates a feed, which has every write that begins afterwards. For a feed that exists, it changes only the limits. It needs the
-   * role `admin`.
+   * Creates a feed, which has every write that begins afterwards. For a feed that exists, it changes only the limits and
+   * `omitUnchanged`. A failed feed stays failed, which `state` shows. It needs the role `admin`.
    *
-   * @throws HoldfastError `HF_CONFLICT` if the feed has failed, or exists with another `queue`, `prefix`, `where` or
+   * @throws HoldfastError `HF_CONFLICT` if the feed exists with another `queue`, `prefix`, `where` or
    *   `includeExisting`; `HF_QUOTA_EXCEEDED` beyond 16 feeds
    */
   async put(name: string, feed: NewFeed, options: CallOptions = {}): Promise<FeedInfo> {
     return this.#session.coordination.putFeed({ ...feed, keyspace: this.#keyspace, name }, options);
+  }
+
+  /**
+   * Starts a failed feed again at the present, without the changes that it has missed. Its queue keeps its messages. It needs the role
+   * `admin`.
+   *
+   * @param options `includeExisting` begins with an event for each row. Default: as in the definition of the feed
+   * @throws HoldfastError `HF_FEED_NOT_FOUND`; `HF_CONFLICT` if it has not failed
+   */
+  async restart(
+    name: string,
+    options: CallOptions & { readonly includeExisting?: boolean | undefined } = {},
+  ): Promise<FeedInfo> {
+    const { includeExisting, ...call } = options;
+    return this.#session.coordination.restartFeed({ keyspace: this.#keyspace, name, includeExisting }, call);
   }
 
   /** The definition and the state of a feed; undefined if there is none. */

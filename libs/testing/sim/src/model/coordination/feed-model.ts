@@ -53,6 +53,7 @@ export class FeedModel {
   /** Of the replaced keyspace, when its feed was created. */
   #replacedId: number | undefined;
   #hasRestored = false;
+  #hasFailed = false;
 
   /** Creates a feed, or consumes some of its events. */
   async step(session: Session, random: Random): Promise<void> {
@@ -148,8 +149,12 @@ export class FeedModel {
     const keyspace = await client.keyspaces.describe(REPLACED_KEYSPACE, call);
     // A restore that has failed in its last step leaves the name to a later one.
     if (keyspace === undefined) return true;
-    const feed = await client.keyspace(REPLACED_KEYSPACE).feeds.get('stops', call);
-    return feed !== undefined && feed.failure === (keyspace.id === this.#replacedId ? undefined : 'restored');
+    const { feeds } = client.keyspace(REPLACED_KEYSPACE);
+    const feed = await feeds.get('stops', call);
+    if (keyspace.id === this.#replacedId) return feed?.state === 'running';
+    if (feed?.failure !== 'restored') return this.#hasFailed && feed?.state === 'running';
+    this.#hasFailed = true;
+    return (await feeds.restart('stops', call)).state === 'running';
   }
 }
 

@@ -1,0 +1,82 @@
+import type { KeyspaceInfo } from '@holdfast/client';
+import type { RecordState } from '@holdfast/migrate';
+import { HoldfastError } from '@holdfast/wire';
+import { type KeyspaceRecord, companionName } from '@holdfast/catalog';
+import { failReplacedFeeds, listFeeds } from '../cluster/feed-continuation.ts';
+import { retrying } from '../cluster/retry.ts';
+import type { SystemRows } from '../format/system-rows.ts';
+import type { BackupWorld, TaskOptions } from '../task.ts';
+import { type Attention, formatCommand } from './attention.ts';
+import { listAffectedMigrations } from './affected-migrations.ts';
+import { listEndedStream, listFailedFeeds, listStoppedSchedules } from './stopped-producers.ts';
+import { listLostSecrets } from './lost-secrets.ts';
+
+/** What needs attention after a restore of everything, in the order in which the commands are to be run. */
+export async function finishCluster(
+  world: BackupWorld,
+  system: SystemRows,
+  options: TaskOptions & { readonly apiKeys?: boolean | undefined },
+): Promise<readonly Attention[]> {
+  const { signal, onWarning, apiKeys = false } = options;
+  const checkFeeds = async (): Promise<readonly Attention[]> => {
+    const feeds = await listFeeds(world, {}, signal);
+    if (feeds.some(({ failure }) => failure === undefined))
+      onWarning?.(
+        'Feeds and streams that are not listed continue. Consumers outside the cluster may have seen later changes, which the restore has undone.',
+      );
+    return [
+      ...listFailedFeeds(feeds),
+      ...system.keyspaces.flatMap((one) => listEndedStream(one, one.id, feeds)),
+    ];
+  };
+  return [
+    ...(await listLostSecrets(world, system, options).catch(unchecked('Secrets', 'holdfast secret rewrap'))),
+    ...(apiKeys
+      ? []
+      : await listStoppedSchedules(world.client).catch(unchecked('Schedules', 'holdfast schedule list'))),
+    ...system.unfinishedStatements.map(({ id, query }): Attention => ({
+      kind: 'job',
+      problem: `The statement of the job ${id} was unfinished, and jobs are not restored. Restrict it to the rows that it has not changed, and then remove the comment sign.`,
+      command: `# ${formatCommand('holdfast job start statement', [`query=${query}`])}`,
+    })),
+    ...(await checkFeeds().catch(unchecked('Feeds and streams', 'holdfast feed list'))),
+  ];
+}
+
+/**
+ * Stops the feeds of a restored keyspace, and lists what needs attention, as {@link finishCluster} does.
+ *
+ * @param before the keyspace before the restore, or in the backup if it had been deleted
+ * @param records of migrations, which it had before the restore
+ */
+export async function finishKeyspace(
+  world: BackupWorld,
+  before: KeyspaceInfo | KeyspaceRecord,
+  records: readonly RecordState[],
+  signal: TaskOptions['signal'],
+): Promise<readonly Attention[]> {
+  const { name } = before;
+  const checkFeeds = async (): Promise<readonly Attention[]> => {
+    const now = await retrying(world, signal, (options) => world.client.keyspaces.describe(name, options));
+    if (now === undefined) return [];
+    await failReplacedFeeds(world, now, signal);
+    const feeds = await listFeeds(world, { companion: companionName(now) }, signal);
+    return [...listFailedFeeds(feeds), ...listEndedStream(before, now.id, feeds)];
+  };
+  const ofFeeds = await checkFeeds().catch(
+    unchecked('Feeds and streams', `holdfast feed list --keyspace ${name}`),
+  );
+  const ofMigrations = await listAffectedMigrations(world, { name, records }, signal).catch(
+    unchecked('Migrations', 'holdfast migrate --dry-run'),
+  );
+  // Migrations come first, so that a restarted feed sends rows in the format that its consumers expect.
+  return [...ofMigrations, ...ofFeeds];
+}
+
+/** The restore has taken effect, so it must not fail because of its report. */
+function unchecked(subject: string, command: string): (error: unknown) => readonly Attention[] {
+  return (error) => {
+    if (!(error instanceof HoldfastError)) throw error;
+    return [{ kind: 'unchecked', problem: `${subject} could not be checked (${error.code}).`, command }];
+  };
+}

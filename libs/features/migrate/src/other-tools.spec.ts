@@ -1,0 +1,72 @@
+import { expect, it } from 'vitest';
+import { readMigrations } from './migration-files.ts';
+
+const [UP, DOWN] = ['CREATE KEYSPACE a', 'DROP KEYSPACE a'];
+
+const parse = (files: Readonly<Record<string, string>>) =>
+  readMigrations({ names: Object.keys(files), read: (path) => files[path] }).flatMap(({ steps }) =>
+    steps.map(({ text }) => text),
+  );
+
+it.each([
+  ['-- migrate:up', '-- migrate:down'],
+  ['--migrate:up transaction:false', '--migrate:down transaction:false'],
+  ['', '-- migrate:down'],
+  [
+    '-- +goose NO TRANSACTION\n-- +goose Up\n-- +goose StatementBegin',
+    '-- +goose StatementEnd\n-- +goose Down',
+  ],
+  ['-- +migrate Up notransaction', '-- +migrate Down'],
+  ['-- Up Migration', '-- Down Migration'],
+  ['------\n-- Up\n------', '------\n-- Down\n------'],
+  ['-- !Ups', '-- !Downs'],
+  ['', '---- create above / drop below ----'],
+  ['-- // First.', '-- //@UNDO'],
+])('applies only what is between %j and %j', (up, down) => {
+  expect(parse({ '1.sql': `${up}\n${UP};\n${down}\n${DOWN};` })).toEqual([UP]);
+  expect(parse({ '1.sql': `\uFEFF${up}\r\n${UP};\r\n${down}\r\nDO $$ it's` })).toEqual([UP]);
+});
+
+it('finds an up section after a down section, with its lines', () =>
+  expect(() => parse({ '1.sql': `-- migrate:down\n${DOWN};\n-- migrate:up\nSELECT 1` })).toThrow('1.sql:4:'));
+
+it.each(["UPDATE a SET n = '\n-- migrate:down\n' WHERE TRUE", 'UPDATE a SET n = 0 -- down\nWHERE TRUE'])(
+  'sees no marker in %j',
+  (text) => expect(parse({ '1.sql': `-- Up\n${text};\n-- Rollback:\n-- ${DOWN}` })).toEqual([text]),
+);
+
+it.each([
+  '-- Down',
+  '-- ==== ROLLBACK ====',
+  '/* undo */',
+  '-- @DOWN',
+  '-- migrate:up',
+  '-- migrate:dwon',
+  '-- +goose ENVSUB ON',
+  '--liquibase formatted sql',
+  '--changeset ada:1 runAlways:true',
+  '-- atlas:txtar',
+  '-- depends: 0002',
+  '--!include a.sql',
+])('refuses %j between statements', (comment) =>
+  expect(() => parse({ '1.sql': `${UP};\n${comment}\n${DOWN};` })).toThrow('1.sql:2:'),
+);
+
+it.each([
+  ['1_a.up.sql', '1_a.down.sql'],
+  ['1.up.sql', '1.down.sql'],
+  ['1-a-up.sql', '1-a-down.sql'],
+  ['1_a.sql', '1_a.rollback.sql'],
+  ['1_scale_down.sql', '1_schema.json'],
+])('applies %s, and not %s', (up, down) => expect(parse({ [up]: UP, [down]: DOWN })).toEqual([UP]));
+
+it.each([
+  '2_b.down.sql',
+  '2_b.js',
+  '2_b.py',
+  '20240101_b',
+  'V2__b.sql',
+  'U1__a.sql',
+  'R__views.sql',
+  '002.undo.b.sql',
+])('refuses the entry %s', (name) => expect(() => parse({ '1_a.sql': UP, [name]: DOWN })).toThrow(name));

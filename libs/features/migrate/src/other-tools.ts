@@ -1,0 +1,114 @@
+/** The conventions of other migration tools. Each is understood or refused, because to SQL their directives are mere comments. */
+import { badRequest } from '@holdfast/wire';
+
+/** Of dbmate, goose, sql-migrate, node-pg-migrate, the npm package sqlite, and Play. They are matched against the text of a comment. */
+const UP =
+  /^(?:migrate:\s*up(?:\s+transaction:false)?|\+\s*goose\s+up|\+\s*migrate\s+up(?:\s+notransaction)?|up\s+migration\b.*|up:?|!ups)$/i;
+/** Also of tern and MyBatis, which have no marker for the beginning. */
+const DOWN =
+  /^(?:(?:migrate:\s*|\+\s*(?:goose|migrate)\s+)down\b|down\s+migration\b|!downs$|create above \/ drop below|\/\/\s*@undo\b)/i;
+/** Headings that people write by hand. They are ambiguous, except for `Down` after a marker of {@link UP}. */
+const DOWN_HEADING =
+  /^[@+]?(?:migrat(?:e|ion)\W+)?(?:down|downgrade|undo|revert|roll\s?back)(?:\s+(?:migration|script|section|sql))?(?:\s*\(.*\))?:?$/i;
+/** Directives that ask for what happens anyway. */
+const WITHOUT_EFFECT =
+  /^(?:\+\s*(?:goose|migrate)\s+(?:statement(?:begin|end)|no transaction|envsub off)$|atlas:(?:nolint|txmode none))/i;
+/** All other directives of those tools, and those of Liquibase, Atlas, yoyo and graphile-migrate. */
+const UNSUPPORTED =
+  /^(?:migrate:\S|\+\s*(?:goose|migrate)\b|liquibase formatted|changeset\s+\S+:\S|atlas:\S|depends:\s*\S|!\s*(?:include\b|previous:))/i;
+
+/** A comment, a string, a quoted name, or any other character of a statement. */
+const PIECE = /--([^\r\n]*)|\/\*([\s\S]*?)\*\/|'[^']*'|"[^"]*"|\S/g;
+/** A section that is not applied can have the SQL of any dialect, so only its lines are examined. */
+const COMMENT_LINE = /^[ \t]*--([^\r\n]*)/gm;
+/** Only so many characters of a comment are compared. */
+const MARKER_CHARS_MAX = 200;
+
+const DOWN_FILE = /([._-])(?:down|undo|rollback)\.sql$/i;
+/** Schemas, notes, and the backups of editors. */
+const OTHER_FILE = /(?:\.(?:json|md|txt|bak|orig)|~)$/i;
+
+/**
+ * The files of a directory that are to be applied, without those that undo another one.
+ *
+ * @throws HoldfastError `HF_BAD_REQUEST` for an entry that looks like a migration and cannot be applied
+ */
+export function selectUpFiles(names: readonly string[]): readonly string[] {
+  const isSql = (name: string): boolean => /\.sql$/i.test(name);
+  const foreign = names.find((name) => /^v?\d/i.test(name) && !isSql(name) && !OTHER_FILE.test(name));
+  if (foreign !== undefined)
+    throw badRequest(
+      `${foreign} looks like a migration, but scripts and directories cannot be applied: convert it to a file such as 0001_create_users.sql, or move it away`,
+    );
+  const files = names.filter(isSql);
+  const toStem = (name: string): string => name.replace(/(?:[._-](?:up|down|undo|rollback))?\.sql$/i, '');
+  return files.filter((file) => {
+    const separator = DOWN_FILE.exec(file)?.[1];
+    if (separator === undefined) return true;
+    if (files.some((other) => !DOWN_FILE.test(other) && toStem(other) === toStem(file))) return false;
+    // A name such as 0007_scale_down.sql only describes its migration.
+    if (separator !== '.') return true;
+    throw badRequest(
+      `${file} undoes a migration whose file is missing: add ${toStem(file)}.up.sql, or remove it`,
+    );
+  });
+}
+
+/**
+ * Replaces the sections that undo a migration with their line breaks.
+ *
+ * @throws HoldfastError `HF_BAD_REQUEST` with the line of a directive that is not supported or is ambiguous
+ */
+export function removeDownSections(file: string, source: string): string {
+  const refuse = (at: number, reason: string): Error =>
+    badRequest(`${file}:${source.slice(0, at).split('\n').length}: ${reason}`);
+  let [kept, keptUntil, hasUp] = ['', 0, false];
+  let headingAt: number | undefined;
+  let hasStatement = false;
+  const pieces = new RegExp(PIECE);
+  for (let piece; (piece = pieces.exec(source)) !== null;) {
+    const comment = piece.at(1) ?? piece.at(2);
+    if (comment === undefined) {
+      if (headingAt !== undefined)
+        throw refuse(
+          headingAt,
+          'the statements after this comment may undo the migration: write "-- migrate:down" if they do, and otherwise reword it',
+        );
+      hasStatement = true;
+      continue;
+    }
+    const marker = toMarker(comment);
+    // A remark at the end of a line, as in `SET status = 0 -- down`, is no heading.
+    const isRemark = (): boolean =>
+      /^\w+$/.test(marker) &&
+      source.slice(source.lastIndexOf('\n', piece.index) + 1, piece.index).trim() !== '';
+    if (UP.test(marker) && !isRemark()) {
+      if (!hasUp && hasStatement)
+        throw refuse(piece.index, 'statements come before this marker: move them below it');
+      [hasUp, headingAt] = [true, undefined];
+    } else if (DOWN.test(marker) || (hasUp && /^down:?$/i.test(marker) && !isRemark())) {
+      const end = findUpMarker(source, pieces.lastIndex);
+      kept += `${source.slice(keptUntil, piece.index)};${source.slice(piece.index, end).replaceAll(/[^\n]/g, '')}`;
+      pieces.lastIndex = keptUntil = end;
+    } else if (DOWN_HEADING.test(marker) && !isRemark()) {
+      headingAt = piece.index;
+    } else if (UNSUPPORTED.test(marker) && !WITHOUT_EFFECT.test(marker)) {
+      throw refuse(
+        piece.index,
+        `"${marker}" is a directive of another tool that is not supported: remove it`,
+      );
+    }
+  }
+  return kept + source.slice(keptUntil);
+}
+
+/** The position of the next line with a marker of {@link UP}, or the end. */
+function findUpMarker(source: string, from: number): number {
+  for (const line of source.slice(from).matchAll(COMMENT_LINE))
+    if (UP.test(toMarker(line[1]))) return from + line.index;
+  return source.length;
+}
+
+function toMarker(comment: string): string {
+  return comment.slice(0, MARKER_CHARS_MAX).replaceAll(/^[\s=*#-]+|[\s=*#-]+$/g, '');
+}

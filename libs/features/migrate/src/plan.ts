@@ -1,0 +1,117 @@
+import { badRequest, HoldfastError } from '@holdfast/wire';
+import { type Effect, findPending, type MigrationRecord } from './history.ts';
+import type { Migration, Step } from './migration-files.ts';
+import { type Assessment, rewind } from './restore-impact.ts';
+import type { History } from './records.ts';
+import type { IfReplaced } from './batches.ts';
+
+/** What an operator has decided about migrations that cannot simply run. */
+export interface Decisions {
+  /** Continue a statement that was edited after it had changed some of its rows. */
+  readonly acceptsEdit?: boolean | undefined;
+  /** For a statement whose keyspace was created again or restored after some of its batches. Default: the run fails. */
+  readonly ifReplaced?: IfReplaced | undefined;
+  /** The numbers of migrations that a restore has undone in part. The statements that it has touched run again. */
+  readonly reapply?: readonly number[] | undefined;
+  /** The numbers of migrations that are recorded as completely applied, without running any statement. */
+  readonly markApplied?: readonly number[] | undefined;
+}
+
+export interface PlannedRun {
+  readonly migration: Migration;
+  /** Replaces the stored record before the run. */
+  readonly record?: MigrationRecord | undefined;
+  /** Of the stored record on which the plan rests; 0: there is none. */
+  readonly revision: number;
+  readonly isMarked?: boolean;
+}
+
+export function listUndone(assessments: readonly Assessment[]): ReadonlySet<number> {
+  return new Set(assessments.filter(({ impact }) => impact === 'undone').map(({ record }) => record.version));
+}
+
+/**
+ * The migrations that have to run, in order.
+ *
+ * @param now in ISO 8601
+ * @throws HoldfastError `HF_CONFLICT` if a restore has undone a part of one, and no decision covers it; as {@link findPending}
+ */
+export function planRuns(
+  migrations: readonly Migration[],
+  { assessments, revisions, restoredAt }: History,
+  { acceptsEdit = false, ifReplaced, reapply = [], markApplied = [] }: Decisions,
+  now: string,
+): readonly PlannedRun[] {
+  for (const number of [...reapply, ...markApplied]) {
+    if (!migrations.some(({ version }) => version === number))
+      throw badRequest(`there is no migration ${number}`);
+    if (reapply.includes(number) && markApplied.includes(number))
+      throw badRequest(`migration ${number} cannot be both applied again and marked as applied`);
+  }
+  // The statements that run again can have been corrected.
+  const records = assessments.map((one) =>
+    one.impact !== 'intact' && reapply.includes(one.record.version) ? rewind(one) : one.record,
+  );
+  const pending = findPending(migrations, records, acceptsEdit, listUndone(assessments));
+  const byVersion = new Map(assessments.map((one) => [one.record.version, one]));
+  return migrations.flatMap((migration): PlannedRun | [] => {
+    const { version, file } = migration;
+    const found = byVersion.get(version);
+    const run = { migration, revision: revisions.get(version) ?? 0 };
+    const isIntact = found === undefined || found.impact === 'intact';
+    if (isIntact && !pending.includes(migration)) return [];
+    if (markApplied.includes(version))
+      return { ...run, record: { ...toMarked(migration, found, now), accepted: restoredAt }, isMarked: true };
+    if (isIntact) return run;
+    if (found.impact === 'undone' || reapply.includes(version))
+      return { ...run, record: { ...rewind(found), file } };
+    const { record, intact } = found;
+    const isOnlyBegun = record.done.every((_, i) => intact.includes(i));
+    if (ifReplaced !== undefined && isOnlyBegun)
+      return { ...run, record: { ...record, accepted: restoredAt } };
+    const touched = [...record.effects.keys()].filter((i) => !intact.includes(i));
+    const places = touched.map((i) => `${i + 1} (${record.effects[i].keyspace})`).join(', ');
+    const alternative = isOnlyBegun
+      ? 'continue at the checkpoint with --if-replaced continue'
+      : `record the whole file as applied with --mark-applied ${version}`;
+    const verb =
+      found.impact === 'split'
+        ? 'has undone only these statements'
+        : 'may have undone these statements, which are not known to be safe to repeat';
+    throw new HoldfastError('HF_CONFLICT', {
+      detail: `${file}: a restore ${verb}: ${places}. Run them again with --reapply ${version}, or ${alternative}`,
+      outcome: 'not_applied',
+      retryable: false,
+    });
+  });
+}
+
+export function toEffect({ action }: Step): Effect {
+  const { kind, keyspace } = action;
+  return {
+    kind,
+    keyspace,
+    ...(action.kind === 'change' && action.sources.length > 0 && { sources: action.sources }),
+  };
+}
+
+/** The data can have been repaired at any time until now, so a later rollback to a moment in between is reported. */
+function toMarked(
+  { version, file, steps }: Migration,
+  found: Assessment | undefined,
+  now: string,
+): MigrationRecord {
+  const effects = steps.map((step, i) => {
+    const known = found?.record.effects.at(i);
+    const isKept = known !== undefined && found?.intact.includes(i) === true && i < found.record.done.length;
+    return isKept ? known : { ...toEffect(step), first: known?.first ?? 1 };
+  });
+  return {
+    version,
+    file,
+    started_at: now,
+    earlier: found?.record.earlier,
+    done: steps.map(({ digest }) => digest),
+    effects,
+  };
+}

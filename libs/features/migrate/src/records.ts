@@ -1,0 +1,92 @@
+import type { Client } from '@holdfast/client';
+import { hasCode, HoldfastError, badRequest } from '@holdfast/wire';
+import type { MigrationRecord } from './history.ts';
+import { assess, type Assessment, type Impact, stamp } from './restore-impact.ts';
+
+/** The keys of the records begin with it, so that the keyspace can have other rows. */
+export const RECORD_PREFIX = 'migration/';
+
+export interface History {
+  /** In the order of their numbers. */
+  readonly assessments: readonly Assessment[];
+  /** Of the records, by their numbers. */
+  readonly revisions: ReadonlyMap<number, number>;
+  /** The revision of the latest restore of any keyspace; 0: none. */
+  readonly restoredAt: number;
+}
+
+export interface RecordState {
+  readonly version: number;
+  readonly file: string;
+  readonly isComplete: boolean;
+  readonly impact: Impact;
+  /** Those that it has changed. */
+  readonly keyspaces: readonly string[];
+}
+
+/** The records of a keyspace, each with what restores have done to its migration. */
+export async function readRecords(client: Client, keyspace: string): Promise<History> {
+  return toHistory(client, keyspace, await readRows(client, keyspace));
+}
+
+interface Row {
+  readonly value: MigrationRecord;
+  readonly revision: number;
+}
+
+async function readRows(client: Client, keyspace: string): Promise<readonly Row[]> {
+  const rows: Row[] = [];
+  try {
+    for await (const row of client
+      .keyspace<MigrationRecord | null>(keyspace)
+      .scan({ prefix: RECORD_PREFIX, consistency: 'strong' })) {
+      const { value, revision } = row;
+      if (!Array.isArray(value?.effects) || typeof value.version !== 'number')
+        throw badRequest(
+          `${keyspace} has rows under ${RECORD_PREFIX} that are not records of migrations: choose another keyspace`,
+        );
+      rows.push({ value, revision });
+    }
+  } catch (error) {
+    if (!hasCode(error, 'HF_KEYSPACE_NOT_FOUND')) throw error;
+  }
+  return rows;
+}
+
+async function toHistory(client: Client, keyspace: string, rows: readonly Row[]): Promise<History> {
+  const restores = new Map((await client.keyspaces.list()).map((one) => [one.name, one.restores ?? []]));
+  // A restored record has a new revision, which says nothing about the beginning of its statement.
+  const restoredAt = restores.get(keyspace)?.at(-1)?.until ?? 0;
+  const records = rows.map(({ value, revision }) =>
+    stamp(value, revision, revision > restoredAt ? revision : 1),
+  );
+  return {
+    assessments: assess(
+      records.sort((a, b) => a.version - b.version),
+      restores,
+    ),
+    revisions: new Map(rows.map(({ value, revision }) => [value.version, revision])),
+    restoredAt: [...restores.values()].reduce((latest, all) => Math.max(latest, all.at(-1)?.until ?? 0), 0),
+  };
+}
+
+/** For a restore, which has no files and tries every keyspace. Empty if the rows under the prefix are not records. */
+export async function inspectRecords(client: Client, keyspace: string): Promise<readonly RecordState[]> {
+  try {
+    const rows = await readRows(client, keyspace);
+    if (rows.length === 0) return [];
+    return (await toHistory(client, keyspace, rows)).assessments.map(
+      ({ record: { version, file, applied_at, effects }, impact }) => ({
+        version,
+        file,
+        isComplete: applied_at !== undefined,
+        impact,
+        keyspaces: effects.map((one) => one.keyspace),
+      }),
+    );
+  } catch (error) {
+    // Applications can store anything under the prefix, which must not make a restore fail.
+    if (error instanceof HoldfastError && error.retryable) throw error;
+    return [];
+  }
+}

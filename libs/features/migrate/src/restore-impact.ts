@@ -1,0 +1,110 @@
+/** What restores of keyspaces have done to applied migrations (ADR 0159). */
+import type { KeyspaceInfo } from '@holdfast/client';
+import { badRequest } from '@holdfast/wire';
+import type { Effect, MigrationRecord } from './history.ts';
+import { STATEMENTS_MAX } from './migration-files.ts';
+
+/** `split`: some statements were undone completely, and the others not at all. `mixed`: it is not safe to repeat them. */
+export type Impact = 'intact' | 'undone' | 'split' | 'mixed';
+
+export interface Assessment {
+  readonly record: MigrationRecord;
+  readonly impact: Impact;
+  /** The positions of the statements that no restore has touched. */
+  readonly intact: readonly number[];
+}
+
+type Restores = NonNullable<KeyspaceInfo['restores']>;
+
+/** Fills in the revisions that a record could not contain when it was written. */
+export function stamp(record: MigrationRecord, revision: number, earliest = revision): MigrationRecord {
+  const effects = record.effects.map((one) => ({
+    ...one,
+    first: one.first ?? earliest,
+    last: one.last ?? revision,
+  }));
+  return { ...record, effects };
+}
+
+/** @param records with all revisions filled in @param restores by the names of the keyspaces */
+export function assess(
+  records: readonly MigrationRecord[],
+  restores: ReadonlyMap<string, Restores>,
+): readonly Assessment[] {
+  const judgeIn = ({ accepted = 0 }: MigrationRecord, effect: Effect) =>
+    judge(
+      effect,
+      (restores.get(effect.keyspace) ?? []).filter(({ until }) => until > accepted),
+    );
+  return records.map((record) => {
+    const { version, effects, earlier = [], kept = {} } = record;
+    const affected = effects.filter((effect) => judgeIn(record, effect) !== 'intact');
+
+    if (affected.length === 0) return { record, impact: 'intact', intact: [...effects.keys()] };
+    const intact = [...effects.keys()].filter(
+      (i) => !affected.includes(effects[i]) && !isTemporary(effects[i].keyspace, effects),
+    );
+    // A statement whose source has been migrated further would now copy other rows.
+    const hasChangedSource = ({ sources = [] }: Effect, position: number): boolean =>
+      !intact.includes(position) &&
+      (intact.some((i) => i > position && sources.includes(effects[i].keyspace)) ||
+        records.some(
+          (later) =>
+            later.version > version &&
+            later.effects.some((one) => sources.includes(one.keyspace) && judgeIn(later, one) !== 'undone'),
+        ));
+    const isRevived = (one: Effect): boolean =>
+      affected.some(({ keyspace }) => keyspace === one.keyspace) && judgeIn(record, one) !== 'undone';
+    const isRepeatable =
+      affected.every((one) => judgeIn(record, one) === 'undone') &&
+      !earlier.some(isRevived) &&
+      !effects.some(hasChangedSource);
+    const isWhole = intact.length === 0 && Object.keys(kept).length === 0;
+    return { record, impact: isRepeatable ? (isWhole ? 'undone' : 'split') : 'mixed', intact };
+  });
+}
+
+function judge(
+  { kind, first = 0, last = Number.POSITIVE_INFINITY }: Effect,
+  restores: Restores,
+): Exclude<Impact, 'split'> {
+  const overlapping = restores.filter(
+    ({ after, until, whole }) => after < last && first <= until && (whole || kind === 'change'),
+  );
+  if (overlapping.length === 0) return 'intact';
+  const rollback = overlapping.findLast(({ after, until, whole }) => whole && after < first && last <= until);
+  // Whoever has restored a dropped keyspace does not expect the next deployment to drop it again.
+  if (rollback === undefined || kind === 'dropKeyspace') return 'mixed';
+  const bringsRowsBack = ({ after, until }: Restores[number]): boolean =>
+    until > rollback.until && (after === 0 || (first <= after && after <= rollback.until));
+  return kind === 'change' && restores.some(bringsRowsBack) ? 'mixed' : 'undone';
+}
+
+/** A keyspace that a migration creates and drops leaves nothing to undo, and a repetition needs it again. */
+function isTemporary(keyspace: string, effects: readonly Effect[]): boolean {
+  const own = effects.filter((one) => one.keyspace === keyspace);
+  return own[0].kind === 'createKeyspace' && own.at(-1)?.kind === 'dropKeyspace';
+}
+
+/** The record from which a run repeats the statements that restores have touched. */
+export function rewind({ record, intact }: Assessment): MigrationRecord {
+  const { version, file, started_at, done, effects, earlier = [] } = record;
+  if (intact.includes(done.length) && record.begun?.progress !== undefined)
+    throw badRequest(
+      `${file} stands within a statement that was not undone, which would change rows twice: roll ${effects[done.length].keyspace} back too, or use --mark-applied`,
+    );
+  const ahead = Object.entries(record.kept ?? {}).filter(([i]) => Number(i) >= done.length);
+  const kept = intact
+    .filter((i) => i < done.length)
+    .map((i) => [i, { digest: done[i], effect: effects[i] }] as const);
+  return {
+    version,
+    file,
+    started_at,
+    done: [],
+    effects: [],
+    accepted: record.accepted,
+    kept: Object.fromEntries([...ahead, ...kept]),
+    earlier: [...earlier, ...effects.filter((_, i) => !intact.includes(i))].slice(-STATEMENTS_MAX),
+  };
+}

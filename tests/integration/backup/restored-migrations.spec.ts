@@ -1,0 +1,188 @@
+import { createBackup, DirectoryStore, restoreBackup, type RestoreBackupOptions } from '@holdfast/backup';
+import { Prng, sleep } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
+import { migrate, type MigrateOptions } from '@holdfast/migrate';
+import { listMigrations, loadMigrations } from '@holdfast/migrate/node';
+import { SimDisk } from '@holdfast/sim';
+import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
+import { expect, it } from 'vitest';
+
+const INCONSISTENT = { code: 'HF_CONFLICT', retryable: false };
+const increment = (keyspace: string): string => `UPDATE ${keyspace} SET n = n + 1 WHERE TRUE;`;
+
+/** The keyspaces `a` and `b` with one counter each, and a backup of them. */
+class World extends BackupCluster {
+  readonly files: Record<string, string> = {
+    '1.sql': ['a', 'b']
+      .map((name) => `CREATE KEYSPACE ${name}; INSERT INTO ${name} (_key, n) VALUES ('k', 0);`)
+      .join(''),
+  };
+
+  static test(test: (world: World, backup: string) => Promise<void>): () => Promise<void> {
+    return () => {
+      const world = new World(1, new DirectoryStore(new SimDisk({ seed: 1 }), '/backups'));
+      const run = async (): Promise<void> => {
+        await world.client.ready();
+        await world.migrate();
+        await test(world, await world.backUp());
+      };
+      return world.settle(run(), 3_600_000);
+    };
+  }
+
+  migrate(added: Record<string, string> = {}, options: Partial<MigrateOptions> = {}): Promise<number> {
+    const { clock } = this.backups;
+    return migrate(this.client, loadMigrations(Object.assign(this.files, added)), {
+      sleep: (ms) => sleep(clock, ms),
+      wallMs: () => clock.wallMs(),
+      random: new Prng(1),
+      keyspace: 'history',
+      ...options,
+    });
+  }
+
+  async backUp(): Promise<string> {
+    return (await createBackup(this.backups)).id;
+  }
+
+  /** @returns the printed commands */
+  async restore(keyspace: string, options: RestoreBackupOptions = {}): Promise<string> {
+    const { attention } = await restoreBackup(this.backups, {
+      part: { keyspace },
+      rollback: true,
+      ...options,
+    });
+    return attention.map(({ command }) => command).join();
+  }
+
+  async states(): Promise<string> {
+    return (await listMigrations(this.client, this.files, { keyspace: 'history' }))
+      .map(({ state }) => state)
+      .join();
+  }
+
+  counters(): Promise<unknown> {
+    return Promise.all(
+      ['a', 'b'].map(async (name) => (await this.client.keyspace<{ n: number }>(name).get('k'))?.value.n),
+    );
+  }
+}
+
+it(
+  'applies the migrations again that a rollback has undone, and no others',
+  World.test(async (world) => {
+    await world.migrate({
+      '2.sql': increment('a'),
+      '3.sql': 'CREATE INDEX n ON a (n)',
+      '4.sql': increment('b'),
+    });
+    for (const corrected of [1, 2]) {
+      expect(await world.restore('a')).toBe('holdfast migrate --keyspace history');
+      expect(await world.states()).toBe('applied,pending,pending,applied');
+      expect([
+        await world.migrate({ '2.sql': increment('a').repeat(corrected) }),
+        await world.migrate(),
+      ]).toEqual([2, 0]);
+      expect(await world.counters()).toEqual([corrected, 1]);
+      expect(await world.client.indexes.describe('a', 'n')).toMatchObject({ state: 'ready' });
+    }
+  }),
+);
+
+it(
+  'reports a migration of two keyspaces, and repeats only the undone statement',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    await world.migrate({ '2.sql': increment('a') + increment('b') });
+    expect(await world.restore('a')).toContain('--reapply 2');
+    expect(await world.states()).toBe('applied,inconsistent');
+    await expect(world.migrate()).rejects.toMatchObject(INCONSISTENT);
+    for (const count of [1, 0]) expect(await world.migrate({}, { reapply: [2] })).toBe(count);
+    expect(await world.counters()).toEqual([1, 1]);
+    await world.restore('b');
+    await world.restore('a');
+    expect([await world.migrate(), await world.counters()]).toEqual([1, [1, 1]]);
+  }),
+);
+
+it.each([{ rollback: false, overwrite: true }, { part: { keyspace: 'a', prefix: 'k' } }])(
+  'reports a change of rows after a restore with %j',
+  FULL_SCALE_ONLY,
+  (options) =>
+    World.test(async (world) => {
+      await world.migrate({ '2.sql': increment('a'), '3.sql': 'CREATE INDEX n ON a (n)' });
+      expect(await world.restore('a', options)).toMatch(/--mark-applied 2$/);
+      await expect(world.migrate()).rejects.toMatchObject(INCONSISTENT);
+      await world.migrate({}, { markApplied: [2] });
+      expect([await world.migrate(), await world.counters()]).toEqual([0, [0, 0]]);
+    })(),
+);
+
+it(
+  'applies nothing twice after a rollback is itself undone',
+  FULL_SCALE_ONLY,
+  World.test(async (world, before) => {
+    await world.migrate({ '2.sql': increment('a') });
+    const after = await world.backUp();
+    await world.restore('a', { backup: before });
+    expect([await world.restore('a', { backup: after }), await world.migrate()]).toEqual(['', 0]);
+    await world.restore('a', { backup: before });
+    await world.migrate();
+    expect(await world.restore('a', { backup: after })).toContain('--mark-applied 2');
+    expect(await world.counters()).toEqual([1, 0]);
+  }),
+);
+
+it(
+  'reports a rollback to the middle of a statement',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    const rows = world.client.keyspace('a');
+    await rows.setMany(Array.from({ length: 600 }, (_, i) => [`k${i}`, { n: 0 }]));
+    const interrupt = (): never => {
+      throw new Error('interrupted');
+    };
+    await expect(world.migrate({ '2.sql': increment('a') }, { onEvent: interrupt })).rejects.toThrow(
+      'interrupted',
+    );
+    await world.backUp();
+    await world.migrate();
+    expect(await world.restore('a')).toContain('--mark-applied 2');
+  }),
+);
+
+it(
+  'reports records that were rolled back without their data',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    await world.migrate({ '2.sql': increment('a'), '3.sql': increment('b') });
+    await world.restore('a');
+    expect(await world.restore('history')).toMatch(/--mark-applied 3$/);
+    await world.migrate({}, { markApplied: [3] });
+    expect([await world.migrate(), await world.counters()]).toEqual([0, [1, 1]]);
+  }),
+);
+
+it(
+  'neither drops a restored keyspace again, nor copies from a source that has changed',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    await world.migrate({
+      '2.sql': "INSERT INTO a (_key, n) SELECT 'of-' || _key, n FROM b",
+      '3.sql': 'DROP KEYSPACE b',
+    });
+    expect(await world.restore('a')).toMatch(/--mark-applied 2$/);
+    await world.restore('b', { rollback: false });
+    expect(await world.states()).toMatch(/,inconsistent$/);
+  }),
+);
+
+it(
+  'ignores other rows under the prefix of the records',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    await world.client.keyspace('a').set('migration/1', { version: 1, effects: [null] });
+    await world.client.keyspace('b').set('migration/birds', 'south');
+    expect(await world.restore('a')).toBe('');
+  }),
+);

@@ -192,7 +192,7 @@ export class RestCalls {
         retryAfterMs: error.retryAfterMs ?? 0,
       });
       if (!this.#calls.has(call)) continue;
-      const isFinal = choice.kind === 'give-up' || error.code === finalCode;
+      const isFinal = choice.kind === 'give-up' || !error.retryable || error.code === finalCode;
       const isFree = awaitsGateway || isExemptFromBudget;
       if (!isFinal && !isFree) isPaid ||= this.#budget.spend();
       if (isFinal || !(isFree || isPaid)) {

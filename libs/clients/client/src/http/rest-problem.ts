@@ -35,7 +35,7 @@ export function errorOfProblem(
   problem: JsonObject | undefined,
   retryAfterMs: number,
 ): HoldfastError | undefined {
-  const { code, outcome, detail, revision, conflict } = problem ?? {};
+  const { code, outcome, detail, revision, conflict, retryable } = problem ?? {};
   if (typeof code !== 'string' || !isErrorCode(code)) return undefined;
   const status = ERRORS[code].status;
   return new GatewayError(
@@ -43,6 +43,8 @@ export function errorOfProblem(
     { status, problem },
     {
       outcome: OUTCOMES.find((known) => known === outcome) ?? 'unknown',
+      // A refusal can be permanent although its code is usually temporary.
+      ...(retryable === false && outcome === 'not_applied' && { retryable }),
       ...(typeof detail === 'string' && { detail }),
       ...(Number.isSafeInteger(revision) && { revision: revision as Revision }),
       ...(retryAfterMs > 0 && { retryAfterMs }),

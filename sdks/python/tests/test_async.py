@@ -1190,6 +1190,17 @@ async def test_a_schedule_enqueues_messages(db: AsyncClient) -> None:
     assert [await schedules.delete(name), await schedules.get(name)] == [True, None]
 
 
+async def test_pauses_and_runs_a_schedule(db: AsyncClient) -> None:
+    schedules, name = db.keyspace("default").schedules, secrets.token_hex(4)
+    assert (await schedules.put(name, cron="@yearly", queue=name, overlap="skip")).overlap == "skip"
+    assert (await schedules.pause(name)).paused
+    assert await schedules.run(name)
+    with pytest.raises(HoldfastError, match="unfinished"):
+        await schedules.run(name)
+    assert not (await schedules.resume(name)).paused
+    await schedules.delete(name)
+
+
 async def test_cancels_and_reschedules_in_transactions(db: AsyncClient) -> None:
     queue = db.queue(secrets.token_hex(4))
     first, second, third = [(await queue.enqueue(body)).id for body in range(3)]

@@ -340,12 +340,20 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
     expect(created).toMatchObject({ ...definition, name: 'é/1', catchUpMs: 86_400_000 });
     expect(new Date(created.nextAtMs).toISOString()).toMatch(/-01-01T02:00:00/);
     expect([await schedules.get('é/1'), ...(await collect(schedules.list()))]).toEqual([created, created]);
+    expect([await schedules.pause('é/1'), await schedules.resume('é/1')]).toEqual([
+      { ...created, paused: true },
+      created,
+    ]);
+    expect(await db.queue('reports').cancel(await schedules.run('é/1'))).toMatchObject({ isChanged: true });
     expect([await schedules.delete('é/1'), await schedules.get('é/1')]).toEqual([true, undefined]);
     const coordination = track('Coordination', db.coordination);
     const named = { keyspace: 'default', name: 'single' };
     await coordination.putSchedule({ ...named, cron: '@yearly', queue: 'reports', body: '1.50' });
     expect(await coordination.getSchedule(named)).toMatchObject({ body: '1.50', timeZone: 'UTC' });
     expect((await coordination.listSchedules({ keyspace: 'default' })).schedules).toHaveLength(1);
+    expect(await coordination.pauseSchedule(named)).toMatchObject({ paused: true });
+    expect(await coordination.resumeSchedule(named)).toMatchObject({ paused: false });
+    await db.queue('reports').cancel((await coordination.runSchedule(named)).id);
     expect(await coordination.deleteSchedule(named)).toEqual({ deleted: true });
   });
 

@@ -68,6 +68,11 @@ it('needs rights for the name of a schedule and for its queue, and `admin` for s
     [reader, 'GET schedules/other', 403],
     [reader, 'GET schedules?prefix=team/', 200],
     [reader, 'GET schedules', 403],
+    [writer, 'POST schedules/team/a:run', 200],
+    [writer, 'POST schedules/team/none:run', 404],
+    [writer, 'POST schedules/team/none:pause', 404],
+    [cluster.http, 'PUT schedules/team/a', 200, { ...YEARLY, queue: 'other' }],
+    [writer, 'POST schedules/team/a:run', 403],
     [reader, 'DELETE schedules/team/a', 403],
     [writer, 'DELETE schedules/team/a', 200],
     [writer, 'POST /v1/transactions', 403, { cancel: [step] }],
@@ -91,6 +96,9 @@ it('the command line manages schedules', async () => {
   const { out } = await run('list', 'cli', '--json');
   expect(out).toMatch(/^\{"name":"cli",.*"catch_up_ms":3600000,.*"body":106242075399214372653\}\n$/);
   expect((await run('show', 'cli', '--json')).out).toBe(out);
+  expect((await run('pause', 'cli')).out).toContain('paused');
+  expect((await run('run', 'cli')).out).toMatch(/^\d+-0\n$/);
+  expect((await run('resume', 'cli', '--json')).out).toBe(out);
   expect([(await run('delete', 'cli')).code, (await run('delete', 'cli')).code]).toEqual([0, 3]);
 });
 

@@ -202,8 +202,11 @@ const ADMINISTRATIVE: readonly (readonly [
   [
     'putQueueSchedule',
     'schedule.set',
-    () => send('PUT /v1/keyspaces/walk/schedules/a', { cron: '@yearly', queue: 'a', body: MARKER }),
+    () => send('PUT /v1/keyspaces/walk/schedules/a', { cron: '@yearly', queue: 'ticks', body: MARKER }),
   ],
+  ['pauseQueueSchedule', 'schedule.pause', () => send('POST /v1/keyspaces/walk/schedules/a:pause')],
+  ['resumeQueueSchedule', 'schedule.resume', () => send('POST /v1/keyspaces/walk/schedules/a:resume')],
+  ['runQueueSchedule', 'schedule.run', () => send('POST /v1/keyspaces/walk/schedules/a:run')],
   ['deleteQueueSchedule', 'schedule.delete', () => send('DELETE /v1/keyspaces/walk/schedules/a')],
   [
     'putFeed',

@@ -1,5 +1,5 @@
 import { type Coordination, HoldfastError } from '@holdfast/client';
-import type { Command } from 'commander';
+import { type Command, Option } from 'commander';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';
 import type { Output } from '../output.ts';
@@ -18,6 +18,7 @@ interface SetOptions extends ScheduleOptions {
   readonly maxAttempts?: number;
   readonly backoff?: number;
   readonly catchUp?: number;
+  readonly overlap?: Schedule['overlap'];
   readonly ownerKey?: string;
 }
 
@@ -51,6 +52,12 @@ export function addScheduleCommands(program: Command, output: Output): void {
     .option('--max-attempts <number>', 'deliveries until a message is a dead letter (default: 10)', integer)
     .option('--backoff <time>', 'the delay of the first retry, which then doubles (default: 1s)', duration)
     .option('--catch-up <time>', 'skip occurrences that are later than this (default: 1d)', duration)
+    .addOption(
+      new Option(
+        '--overlap <policy>',
+        'skip: no message while the last one is unfinished (default: allow)',
+      ).choices(['allow', 'skip']),
+    )
     .option(...OWNER_OPTION, nonEmpty)
     .action((name: string, body: string | undefined, options: SetOptions) =>
       withClient(options, async ({ coordination }) => {
@@ -64,6 +71,7 @@ export function addScheduleCommands(program: Command, output: Output): void {
               name,
               queue: options.queue,
               ownerKey: options.ownerKey,
+              overlap: options.overlap,
               ...settings,
             }),
           ],
@@ -97,6 +105,28 @@ export function addScheduleCommands(program: Command, output: Output): void {
       }),
     );
 
+  for (const [action, description] of [
+    ['pause', 'skip the occurrences of a schedule until it is resumed'],
+    ['resume', 'continue a paused schedule with its next occurrence'],
+  ] as const)
+    add(action, description)
+      .argument(...NAME)
+      .action((name: string, options: ScheduleOptions) =>
+        withClient(options, async ({ coordination }) => {
+          print([await coordination[`${action}Schedule`]({ keyspace: options.keyspace, name })], options);
+        }),
+      );
+
+  add('run', 'enqueue one additional message now, and print its id')
+    .argument(...NAME)
+    .action((name: string, options: ScheduleOptions) =>
+      withClient(options, async ({ coordination }) => {
+        const { id } = await coordination.runSchedule({ keyspace: options.keyspace, name });
+        if (options.json === true) output.json({ id });
+        else output.line(id);
+      }),
+    );
+
   add('delete', 'delete a schedule; its messages stay in their queue')
     .argument(...NAME)
     .action((name: string, options: ScheduleOptions) =>
@@ -112,13 +142,13 @@ function toTable(schedules: readonly Schedule[]): string {
     ms === undefined ? '-' : new Date(ms).toISOString().replace('.000', '');
   return columns(
     ['NAME', 'CRON', 'TIME ZONE', 'QUEUE', 'LAST', 'NEXT', 'OWNER'],
-    schedules.map(({ name, cron, timeZone, queue, lastAtMs, nextAtMs, failure, owner }) => [
+    schedules.map(({ name, cron, timeZone, queue, lastAtMs, nextAtMs, paused, failure, owner }) => [
       name,
       cron,
       timeZone,
       queue,
       time(lastAtMs),
-      failure === undefined ? time(nextAtMs) : `stopped: ${failure}`,
+      failure === undefined ? (paused ? 'paused' : time(nextAtMs)) : `stopped: ${failure}`,
       owner?.id ?? '-',
     ]),
   );
@@ -137,6 +167,8 @@ function toJsonLine(schedule: Schedule): string {
     max_attempts: schedule.maxAttempts,
     backoff_ms: schedule.backoffMs,
     catch_up_ms: schedule.catchUpMs,
+    overlap: schedule.overlap,
+    paused: schedule.paused,
     next_at_ms: schedule.nextAtMs,
     last_at_ms: schedule.lastAtMs,
     skipped: skipped && { from_ms: skipped.fromMs, until_ms: skipped.untilMs },

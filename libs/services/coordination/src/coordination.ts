@@ -36,6 +36,8 @@ export interface RequestOptions
   extends CallOptions, Pick<Operation, 'tenant' | 'meter' | 'leaseTenant' | 'repeatedSince'> {
   /** For gateways: whether the caller may read all keys with this prefix, in the keyspace of the queue. Default: it may. */
   readonly mayReadPrefix?: ((prefix: string) => boolean) | undefined;
+  /** Set by a gateway: `runSchedule` fails unless the schedule still has this queue, for which the rights were checked. */
+  readonly permittedQueue?: string | undefined;
   /** For gateways: who gets the schedule or the feed that the request puts. */
   readonly owner?: Owner | undefined;
 }
@@ -368,6 +370,24 @@ export interface Coordination {
   getSchedule(schedule: Named, options?: RequestOptions): Promise<ScheduleInfo | undefined>;
   /** Its messages stay in their queue. `deleted` is false if there was none. */
   deleteSchedule(schedule: Named, options?: RequestOptions): Promise<{ readonly deleted: boolean }>;
+  /**
+   * Skips its occurrences until it is resumed, even if it is put again.
+   *
+   * @throws HoldfastError `HF_SCHEDULE_NOT_FOUND`
+   */
+  pauseSchedule(schedule: Named, options?: RequestOptions): Promise<ScheduleInfo>;
+  /**
+   * Continues with the next occurrence in the future.
+   *
+   * @throws HoldfastError `HF_SCHEDULE_NOT_FOUND`
+   */
+  resumeSchedule(schedule: Named, options?: RequestOptions): Promise<ScheduleInfo>;
+  /**
+   * Enqueues one additional message now, even during a pause, and returns its id.
+   *
+   * @throws HoldfastError `HF_SCHEDULE_NOT_FOUND`; `HF_CONFLICT` if `overlap` is `skip` and the last message is unfinished
+   */
+  runSchedule(schedule: Named, options?: RequestOptions): Promise<{ readonly id: string }>;
   listSchedules(request: ListQueuesRequest, options?: RequestOptions): Promise<SchedulePage>;
 
   /** A denied request takes nothing. One that is repeated after a lost response can take its units twice. */

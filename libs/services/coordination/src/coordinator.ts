@@ -254,6 +254,20 @@ export class Coordinator implements Coordination {
     return this.#run([request], options, (call) => this.#schedules.delete(request, call));
   }
 
+  pauseSchedule(...[request, options]: Parameters<Coordination['pauseSchedule']>): Result<'pauseSchedule'> {
+    return this.#run([request], options, (call) => this.#schedules.setPaused(request, true, call));
+  }
+
+  resumeSchedule(
+    ...[request, options]: Parameters<Coordination['resumeSchedule']>
+  ): Result<'resumeSchedule'> {
+    return this.#run([request], options, (call) => this.#schedules.setPaused(request, false, call));
+  }
+
+  runSchedule(...[request, options]: Parameters<Coordination['runSchedule']>): Result<'runSchedule'> {
+    return this.#run([request], options, (call) => this.#schedules.run(request, this.#queues, call));
+  }
+
   listSchedules(...[request, options]: Parameters<Coordination['listSchedules']>): Result<'listSchedules'> {
     return this.#run([request], options, (call) => this.#schedules.list(request, call));
   }

@@ -92,3 +92,4 @@ export { wait } from './rows/wait.ts';
 export type { JobSchedules } from './schedules/job-schedules.ts';
 export { hasSeconds, readIntervalMs } from './schedules/cron.ts';
 export type { ScheduleDefinition, ScheduleInfo, SchedulePage } from './schedules/schedule-types.ts';
+export { scheduleNotFound } from './schedules/schedules.ts';

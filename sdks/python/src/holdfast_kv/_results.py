@@ -414,6 +414,8 @@ class Schedule:
     max_attempts: int | None
     backoff_ms: int | None
     catch_up_ms: int
+    overlap: Literal["allow", "skip"]
+    paused: bool
     next_at_ms: int
     last_at_ms: int | None
     skipped: tuple[int, int] | None

@@ -63,6 +63,7 @@ WEBHOOKS: Shape = {"webhooks": [WEBHOOK]}
 _SKIPPED: Shape = {"from_ms": int, "until_ms": int}
 SCHEDULE: Shape = {"name": str, "cron": str, "queue": str, "next_at_ms": int, "skipped?": _SKIPPED}
 SCHEDULES: Shape = {"schedules": [SCHEDULE], "next?": str}
+SCHEDULE_RUN: Shape = {"id": str}
 SCHEDULE_DELETED: Shape = {"deleted": bool}
 
 KEYSPACE: Shape = {"name": str, "id": int, "state": str}

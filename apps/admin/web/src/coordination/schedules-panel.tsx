@@ -16,6 +16,7 @@ interface Schedule {
   readonly time_zone: string;
   readonly queue: string;
   readonly owner?: { readonly id: string };
+  readonly paused: boolean;
   readonly next_at_ms: number;
   readonly last_at_ms?: number;
   readonly skipped?: { readonly from_ms: number; readonly until_ms: number };
@@ -29,20 +30,42 @@ export function SchedulesPanel({ keyspace }: { readonly keyspace: string }) {
     pollMs: POLL_MS,
     read: (_, abort) => readAll<Schedule>(path, 'schedules', abort, PAGE_SCHEDULES),
   });
-  const remove = ({ name }: Schedule) =>
+  const actions = ({ name, paused }: Schedule) =>
     may('write', keyspace) && (
-      <ActionButton
-        class="destroy"
-        label={`Delete the schedule ${name}`}
-        action={{ method: 'DELETE', path: `${path}/${encodeURIComponent(name)}` }}
-        question={{
-          title: `Delete the schedule ${name}?`,
-          text: 'It enqueues nothing more. Its queue keeps the messages that it has.',
-          action: 'Delete',
-        }}
-      >
-        Delete …
-      </ActionButton>
+      <>
+        <ActionButton
+          label={`Run now: ${name}`}
+          action={{ method: 'POST', path: `${path}/${encodeURIComponent(name)}:run` }}
+          question={{
+            title: `Run the schedule ${name} now?`,
+            text: 'It enqueues one additional message.',
+            action: 'Run',
+          }}
+        >
+          Run now …
+        </ActionButton>
+        <ActionButton
+          label={`${paused ? 'Resume' : 'Pause'} the schedule ${name}`}
+          action={{
+            method: 'POST',
+            path: `${path}/${encodeURIComponent(name)}:${paused ? 'resume' : 'pause'}`,
+          }}
+        >
+          {paused ? 'Resume' : 'Pause'}
+        </ActionButton>
+        <ActionButton
+          class="destroy"
+          label={`Delete the schedule ${name}`}
+          action={{ method: 'DELETE', path: `${path}/${encodeURIComponent(name)}` }}
+          question={{
+            title: `Delete the schedule ${name}?`,
+            text: 'It enqueues nothing more. Its queue keeps the messages that it has.',
+            action: 'Delete',
+          }}
+        >
+          Delete …
+        </ActionButton>
+      </>
     );
   return (
     <Panel title="Schedules" lead="Each enqueues one message for every occurrence of its cron expression.">
@@ -61,8 +84,8 @@ export function SchedulesPanel({ keyspace }: { readonly keyspace: string }) {
               { title: 'Last', cell: ({ last_at_ms: ms }) => (ms === undefined ? NOTHING : dateTime(ms)) },
               {
                 title: 'Next',
-                cell: ({ next_at_ms: ms, failure }) =>
-                  failure === undefined ? dateTime(ms) : `Stopped: ${failure}`,
+                cell: ({ next_at_ms: ms, paused, failure }) =>
+                  failure === undefined ? (paused ? 'Paused' : dateTime(ms)) : `Stopped: ${failure}`,
               },
               {
                 title: 'Skipped',
@@ -73,7 +96,7 @@ export function SchedulesPanel({ keyspace }: { readonly keyspace: string }) {
                     : `${dateTime(skipped.from_ms)} to ${dateTime(skipped.until_ms)}`,
               },
               { title: 'Owner', kind: 'wrap', cell: ({ owner }) => owner?.id },
-              { title: 'Actions', kind: 'actions', cell: remove },
+              { title: 'Actions', kind: 'actions', cell: actions },
             ]}
           />
         )}

@@ -7,6 +7,7 @@ import {
   type LeaseInfo,
   type RequestOptions,
   type WriteOptions,
+  scheduleNotFound,
 } from '@holdfast/coordination';
 import { utf8 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
@@ -137,9 +138,7 @@ export class CallerCoordination implements Coordination {
     const { owner } = await findScheduleOwner(this.#caller, ownerKey, this.#services.owners, (key) =>
       granted.push(...permitSchedule(key, request)),
     );
-    // If any of these grants is for an earlier keyspace of this name, the oldest id makes the request fail.
-    const ids = granted.flatMap((named) => (typeof named.keyspace === 'number' ? named.keyspace : []));
-    const bound = { ...request, keyspace: ids.toSorted((a, b) => a - b).at(0) ?? keyspace };
+    const bound = { ...request, keyspace: findOldestId(granted) ?? keyspace };
     const schedule = await this.#inner.putSchedule(bound, { ...this.#bind(options), owner });
     this.#services.queueMetrics.used(String(keyspace), { keyspace: bound.keyspace, name: queue });
     return schedule;
@@ -150,6 +149,23 @@ export class CallerCoordination implements Coordination {
 
   readonly deleteSchedule: Coordination['deleteSchedule'] = async (named, options) =>
     this.#inner.deleteSchedule(this.#permit('write', named), this.#bind(options));
+
+  readonly pauseSchedule: Coordination['pauseSchedule'] = async (named, options) =>
+    this.#inner.pauseSchedule(this.#permit('write', named), this.#bind(options));
+
+  readonly resumeSchedule: Coordination['resumeSchedule'] = async (named, options) =>
+    this.#inner.resumeSchedule(this.#permit('write', named), this.#bind(options));
+
+  readonly runSchedule: Coordination['runSchedule'] = async (named, options) => {
+    const schedule = this.#permit('write', named);
+    const found = await this.#inner.getSchedule(schedule, this.#bind(options));
+    if (found === undefined) throw scheduleNotFound(named);
+    const queue = this.#caller.permitName('write', { ...named, name: found.queue });
+    return this.#inner.runSchedule(
+      { ...named, keyspace: findOldestId([schedule, queue]) ?? named.keyspace },
+      { ...this.#bind(options), permittedQueue: found.queue },
+    );
+  };
 
   readonly listSchedules: Coordination['listSchedules'] = async (request, options) => {
     const { keyspace } = this.#permit('read', { keyspace: request.keyspace, name: request.prefix ?? '' });
@@ -254,6 +270,12 @@ export class CallerCoordination implements Coordination {
     ];
     return new Map(await Promise.all([...names].map(describe)));
   }
+}
+
+/** If any of these grants is for an earlier keyspace of the same name, the oldest id makes the request fail. */
+function findOldestId(granted: readonly Named[]): Named['keyspace'] | undefined {
+  const ids = granted.flatMap(({ keyspace }) => (typeof keyspace === 'number' ? keyspace : []));
+  return ids.toSorted((a, b) => a - b).at(0);
 }
 
 /** Checks the rights to put a schedule. @returns the schedule and its queue, with the keyspaces to use */

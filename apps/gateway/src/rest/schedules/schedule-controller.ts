@@ -1,13 +1,20 @@
 import { RequireToken } from '@holdfast/access';
 import { Resource, RouteOptions } from '@holdfast/http';
-import { HoldfastError } from '@holdfast/wire';
-import { Controller, Delete, Get, Param, Put } from '@nestjs/common';
+import { scheduleNotFound } from '@holdfast/coordination';
+import { Controller, Delete, Get, HttpCode, Param, Post, Put } from '@nestjs/common';
 import { permitSchedule } from '../../core/caller/caller-coordination.ts';
 import { CoordinationEndpoint } from '../coordination/coordination-docs.ts';
 import { type CoordinationExchange, Exchange } from '../coordination/coordination-exchange.ts';
 import { KEYSPACE } from '../openapi/parts.ts';
 import { listQueuesSchema } from '../queues/queue-schema.ts';
-import { deletedSchema, newScheduleSchema, schedulePageSchema, scheduleSchema } from './schedule-schema.ts';
+import {
+  deletedSchema,
+  newScheduleSchema,
+  runSchema,
+  schedulePageSchema,
+  scheduleSchema,
+} from './schedule-schema.ts';
+import { emptySchema } from '../coordination/coordination-schema.ts';
 
 /** Schedules of applications. Those of jobs are served by the admin app. */
 @Controller('v1/keyspaces/:keyspace/schedules/*')
@@ -47,8 +54,47 @@ export class ScheduleController {
     const named = exchange.target();
     const schedule = await exchange.coordination.getSchedule(named, exchange.options());
     if (schedule !== undefined) return exchange.respond(schedule);
-    const detail = `the keyspace ${named.keyspace} has no schedule ${JSON.stringify(named.name)}`;
-    throw new HoldfastError('HF_SCHEDULE_NOT_FOUND', { detail });
+    throw scheduleNotFound(named);
+  }
+
+  @Post()
+  @HttpCode(200)
+  @RequireToken()
+  @CoordinationEndpoint({
+    operationId: 'pauseQueueSchedule',
+    action: 'pause',
+    recordedAs: 'call',
+    summary: 'Pause a schedule',
+    description: 'Skips its occurrences until it is resumed, even if it is put again.',
+    body: emptySchema,
+    result: scheduleSchema,
+  })
+  @CoordinationEndpoint({
+    operationId: 'resumeQueueSchedule',
+    action: 'resume',
+    recordedAs: 'call',
+    summary: 'Resume a schedule',
+    description: 'Continues with the next occurrence in the future.',
+    body: emptySchema,
+    result: scheduleSchema,
+  })
+  @CoordinationEndpoint({
+    operationId: 'runQueueSchedule',
+    action: 'run',
+    recordedAs: 'call',
+    summary: 'Run a schedule now',
+    description:
+      'Enqueues one additional message now, even during a pause, and returns its id. Needs the right to write its queue. `HF_CONFLICT` if `overlap` is `skip` and the last message is unfinished.',
+    body: emptySchema,
+    result: runSchema,
+  })
+  async act(@Exchange() exchange: CoordinationExchange): Promise<string> {
+    const action = exchange.action('pause', 'resume', 'run');
+    const named = exchange.target();
+    exchange.body(emptySchema);
+    return exchange.respond(
+      await exchange.runOnce<object>((options) => exchange.coordination[`${action}Schedule`](named, options)),
+    );
   }
 
   @Delete()

@@ -10,6 +10,12 @@ import {
 
 const { priority, group, max_attempts, backoff_ms } = newMessageSchema.shape;
 
+const overlap = z
+  .enum(['allow', 'skip'])
+  .describe(
+    'With `skip`, an occurrence is skipped while the last message is waiting or in flight. Default `allow`.',
+  );
+
 export const newScheduleSchema = z.strictObject({
   cron: z
     .string()
@@ -31,6 +37,7 @@ export const newScheduleSchema = z.strictObject({
     .max(DELAY_MS_MAX)
     .optional()
     .describe('An occurrence that could not be enqueued for longer than this is skipped. Default: a day.'),
+  overlap: overlap.optional(),
   owner_key: ownerKeySchema,
 });
 
@@ -45,6 +52,8 @@ export const scheduleSchema = z.object({
   max_attempts,
   backoff_ms,
   catch_up_ms: z.int(),
+  overlap,
+  paused: z.boolean().describe('Its occurrences are skipped until it is resumed.'),
   next_at_ms: z
     .int()
     .describe('The first occurrence that has not been enqueued, in milliseconds since 1970.'),
@@ -52,7 +61,9 @@ export const scheduleSchema = z.object({
   skipped: z
     .object({ from_ms: z.int(), until_ms: z.int() })
     .optional()
-    .describe('The latest time span whose occurrences were skipped because of `catch_up_ms`.'),
+    .describe(
+      'The latest time span whose occurrences were skipped because of `catch_up_ms`, `overlap` or a pause.',
+    ),
   owner: ownerSchema
     .optional()
     .describe('It stops with this API key. Absent for a client of the data nodes.'),
@@ -65,3 +76,5 @@ export const schedulePageSchema = z.object({
 });
 
 export const deletedSchema = z.object({ deleted: z.boolean().describe('False if there was none.') });
+
+export const runSchema = z.object({ id: z.string().describe('The id of the message.') });

@@ -304,6 +304,21 @@ export class RestCoordination implements Coordination {
     return this.#routes.ask({ method: 'DELETE', path, recognizesCopies: true }, options);
   }
 
+  async pauseSchedule(schedule: Named, options: RequestOptions = {}): Promise<Result<'pauseSchedule'>> {
+    const path = `${namedPath('schedules', schedule)}:pause`;
+    return this.#routes.ask({ path, recognizesCopies: true }, options);
+  }
+
+  async resumeSchedule(schedule: Named, options: RequestOptions = {}): Promise<Result<'resumeSchedule'>> {
+    const path = `${namedPath('schedules', schedule)}:resume`;
+    return this.#routes.ask({ path, recognizesCopies: true }, options);
+  }
+
+  async runSchedule(schedule: Named, options: RequestOptions = {}): Promise<Result<'runSchedule'>> {
+    const path = `${namedPath('schedules', schedule)}:run`;
+    return this.#routes.ask({ path, recognizesCopies: true }, options);
+  }
+
   async listSchedules(
     ...[{ keyspace, prefix, after, limit }, options = {}]: Parameters<Coordination['listSchedules']>
   ): Promise<Result<'listSchedules'>> {

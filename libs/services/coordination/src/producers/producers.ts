@@ -148,6 +148,42 @@ export class Producers<Definition, Checkpoint> {
     }
   }
 
+  /**
+   * Changes the checkpoint of a producer, and keeps its definition, its owner and its failure.
+   *
+   * @param verb of the action in the audit log
+   * @param decide is called again after a conflict. It returns undefined to change nothing, and can add steps to the draft.
+   * @returns undefined if there is no such producer
+   */
+  async updateCheckpoint(
+    named: Named,
+    verb: string,
+    decide: (
+      record: ProducerRecord<Definition, Checkpoint>,
+      nowMs: number,
+      draft: Draft,
+    ) => Checkpoint | undefined | Promise<Checkpoint>,
+    call: Call,
+  ): Promise<ProducerRecord<Definition, Checkpoint> | undefined> {
+    const id = await this.#find(named, call);
+    const rows = toRows(id);
+    for (;;) {
+      const { record, nowMs } = await readProducer<Definition, Checkpoint>(id, call);
+      if (record === undefined) return undefined;
+      const draft = new Draft()
+        .check(rows.definition, record.revision)
+        .check(rows.progress, record.progressRevision);
+      const checkpoint = await decide(record, nowMs, draft);
+      if (checkpoint === undefined) return record;
+      draft
+        .put(rows.progress, { checkpoint, failure: record.failure })
+        .put(toEntry(id), record.owner ?? null);
+      this.#record(draft, verb, id.name, record);
+      const { succeeded, revision } = await call.commit(draft);
+      if (succeeded) return { ...record, checkpoint, progressRevision: revision };
+    }
+  }
+
   /** A page is one snapshot. It is shorter than the limit if the definitions are large. */
   async list(request: ListQueuesRequest, call: Call): Promise<ProducerPage<Definition, Checkpoint>> {
     const { prefix = '', after, limit = MESSAGES_MAX } = request;
@@ -180,7 +216,7 @@ export class Producers<Definition, Checkpoint> {
   /** @param verb of the action in the audit log */
   #record(
     draft: Draft,
-    verb: 'set' | 'delete',
+    verb: string,
     name: string,
     { keyspace, definition, owner }: DefinitionRow<Definition>,
   ): void {

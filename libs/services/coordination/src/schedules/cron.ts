@@ -7,6 +7,7 @@ import { asError } from '@holdfast/io';
 import { badRequest } from '@holdfast/wire';
 import { type CronExpression, CronExpressionParser } from 'cron-parser';
 import { CRON_CHARS_MAX, DELAY_MS_MAX } from '../limits.ts';
+import { normalizeFields } from './cron-fields.ts';
 
 const DAY_MS = 24 * 60 * 60 * 1000;
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: DAY_MS };
@@ -107,25 +108,26 @@ export function readIntervalMs(text: string): number | undefined {
 
 /** Whether an expression has a field for the second, or is an interval of less than a minute. */
 export function hasSeconds(text: string): boolean {
-  return countFields(text) === 6 || (readIntervalMs(text) ?? 60_000) < 60_000;
+  return splitFields(text).length === 6 || (readIntervalMs(text) ?? 60_000) < 60_000;
 }
 
-function countFields(text: string): number {
-  return text.trim().split(/\s+/).length;
+function splitFields(text: string): readonly string[] {
+  return text.trim().split(/\s+/);
 }
 
 function parse(text: string): CronExpression {
   if (text.length > CRON_CHARS_MAX)
     throw badRequest(`a cron expression has at most ${CRON_CHARS_MAX} characters`);
-  const fields = countFields(text);
+  const fields = splitFields(text);
   // The library would fill in missing fields, and choose a new random value for `H` in every process.
-  if (!MACROS.includes(text) && fields !== 5 && fields !== 6)
+  if (!MACROS.includes(text) && fields.length !== 5 && fields.length !== 6)
     throw badRequest(
       `a cron expression has 5 fields, or 6 with seconds first, or is one of ${MACROS.join(', ')}, or an interval such as @every 90m`,
     );
   if (/(?<!t)H/i.test(text) && !MACROS.includes(text)) throw badRequest('a cron expression cannot have H');
+  const normalized = MACROS.includes(text) ? text : normalizeFields(fields);
   try {
-    return CronExpressionParser.parse(text, { tz: 'UTC', currentDate: 0, hashSeed: 'unused' });
+    return CronExpressionParser.parse(normalized, { tz: 'UTC', currentDate: 0, hashSeed: 'unused' });
   } catch (error) {
     throw badRequest(`the cron expression is invalid: ${asError(error).message}`);
   }

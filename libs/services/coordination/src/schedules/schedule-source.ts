@@ -11,6 +11,7 @@ import type { ProducerRun, ProducerSource } from '../producers/producer-run.ts';
 import type { Call } from '../rows/call.ts';
 import { readTiming } from './cron.ts';
 import { type ScheduleCheckpoint, type StoredSchedule, takeOccurrences } from './occurrences.ts';
+import { createMessage, isBlocked, readCheckpoint } from './schedule-record.ts';
 
 type Run = ProducerRun<StoredSchedule, ScheduleCheckpoint>;
 
@@ -49,28 +50,27 @@ export async function findKeyEnd(
 
 /** @returns the next occurrence */
 async function enqueueDue(run: Run): Promise<number> {
-  const { name, definition, checkpoint: before } = run.record;
-  if (before.nextAtMs > run.nowMs) return before.nextAtMs;
-  const { cron, timeZone, queue, body, priority, group, maxAttempts, backoffMs } = definition;
+  const { record, nowMs } = run;
+  const before = readCheckpoint(record);
+  if (before.paused === true) return Number.POSITIVE_INFINITY;
+  if (before.nextAtMs > nowMs) return before.nextAtMs;
+  const { cron, timeZone, queue } = record.definition;
   const { occurrences, checkpoint } = takeOccurrences(
     readTiming(cron, timeZone),
-    definition,
+    record.definition,
     before,
-    run.nowMs,
+    nowMs,
+    await isBlocked(record, run.id.companion, run.call()),
   );
-  const messages = occurrences.map((scheduledAtMs) => ({
-    body,
-    priority,
-    group,
-    maxAttempts,
-    backoffMs,
-    origin: { schedule: name, scheduledAtMs },
-  }));
-  await run.commit(checkpoint, { queue, messages });
+  const messages = occurrences.map((atMs) => createMessage(record, atMs));
+  const lastMessage = messages.length === 0 ? before.lastMessage : { queue, index: messages.length - 1 };
+  await run.commit({ ...checkpoint, lastMessage }, { queue, messages });
   return checkpoint.nextAtMs;
 }
 
 async function stop(run: Run, reason: string): Promise<number> {
+  // A failure rewrites the row, whose revision can be a part of the id of the last message.
+  if (run.record.checkpoint.lastMessage !== undefined) await run.commit(readCheckpoint(run.record));
   await run.fail(reason);
   return Number.POSITIVE_INFINITY;
 }

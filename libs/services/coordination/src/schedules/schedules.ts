@@ -1,5 +1,5 @@
 import type { Named } from '@holdfast/transport';
-import { badRequest } from '@holdfast/wire';
+import { badRequest, HoldfastError } from '@holdfast/wire';
 import type { ListQueuesRequest } from '../coordination.ts';
 import {
   CATCH_UP_MS_DEFAULT,
@@ -12,17 +12,20 @@ import {
   KEYSPACE_SCHEDULES_MAX,
   SCHEDULE_BODY_BYTES_MAX,
 } from '../limits.ts';
-import { type ProducerRecord, toOwnerInfo } from '../producers/producer-rows.ts';
+import { toOwnerInfo } from '../producers/producer-rows.ts';
 import { type Audit, Producers } from '../producers/producers.ts';
 import { refuseFeedQueue } from '../queues/feed-claim.ts';
-import { checkMessage } from '../queues/message.ts';
+import { checkMessage, formatMessageId } from '../queues/message.ts';
 import { QueueKeys } from '../queues/queue-keys.ts';
 import type { Call } from '../rows/call.ts';
 import type { Directory } from '../rows/directory.ts';
 import { readTiming } from './cron.ts';
-import type { ScheduleCheckpoint, StoredSchedule } from './occurrences.ts';
+import { type ScheduleCheckpoint, skipDue, type StoredSchedule } from './occurrences.ts';
 import { SCHEDULE_SOURCE } from './schedule-source.ts';
 import type { ScheduleDefinition, ScheduleInfo, SchedulePage } from './schedule-types.ts';
+import { createMessage, isBlocked, readCheckpoint, type ScheduleRecord } from './schedule-record.ts';
+import { QueueWriter } from '../queues/queue-writer.ts';
+import type { Queues } from '../queues/queues.ts';
 
 /** The requests for schedules. `SCHEDULE_SOURCE` enqueues their messages. */
 export class Schedules {
@@ -61,7 +64,7 @@ export class Schedules {
         }
         // An occurrence that is due, and that both expressions have, must not be lost.
         const afterMs = Math.min(nowMs, (old?.checkpoint.nextAtMs ?? Number.POSITIVE_INFINITY) - 1);
-        return { definition, checkpoint: { ...old?.checkpoint, nextAtMs: cron.next(afterMs) } };
+        return { definition, checkpoint: { ...(old && readCheckpoint(old)), nextAtMs: cron.next(afterMs) } };
       },
       call,
     );
@@ -77,10 +80,65 @@ export class Schedules {
     return { deleted: await this.#producers.delete(schedule, call) };
   }
 
+  async setPaused(schedule: Named, paused: boolean, call: Call): Promise<ScheduleInfo> {
+    const changed = await this.#producers.updateCheckpoint(
+      schedule,
+      paused ? 'pause' : 'resume',
+      (record, nowMs) => {
+        if ((record.checkpoint.paused ?? false) === paused) return undefined;
+        const { cron, timeZone } = record.definition;
+        const checkpoint = { ...readCheckpoint(record), paused };
+        return paused ? checkpoint : skipDue(readTiming(cron, timeZone), checkpoint, nowMs);
+      },
+      call,
+    );
+    if (changed === undefined) throw scheduleNotFound(schedule);
+    return toScheduleInfo(changed);
+  }
+
+  async run(
+    schedule: Named,
+    queues: Pick<Queues, 'committed'>,
+    call: Call,
+  ): Promise<{ readonly id: string }> {
+    const companion = await this.#directory.companion(schedule.keyspace, call);
+    let notify: (() => void) | undefined;
+    const changed = await this.#producers.updateCheckpoint(
+      schedule,
+      'run',
+      async (record, nowMs, draft) => {
+        const { queue } = record.definition;
+        if ((call.options.permittedQueue ?? queue) !== queue)
+          throw new HoldfastError('HF_CONFLICT', { detail: 'another request has changed the schedule' });
+        if (await isBlocked(record, companion, call)) {
+          const detail = 'the last message of the schedule is unfinished, and its overlap is "skip"';
+          throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+        }
+        const keys = new QueueKeys(companion, queue);
+        const writer = new QueueWriter(draft, keys);
+        const message = createMessage(record, nowMs);
+        writer.enqueue(message, 0, checkMessage(message), message.origin);
+        writer.finish();
+        notify = () => queues.committed(keys, writer);
+        return { ...record.checkpoint, lastMessage: { queue, index: 0 } };
+      },
+      call,
+    );
+    if (changed === undefined) throw scheduleNotFound(schedule);
+    notify?.();
+    return { id: formatMessageId({ revision: changed.progressRevision, index: 0 }) };
+  }
+
   async list(request: ListQueuesRequest, call: Call): Promise<SchedulePage> {
     const { records, next } = await this.#producers.list(request, call);
     return { schedules: records.map(toScheduleInfo), next };
   }
+}
+
+export function scheduleNotFound({ name }: Named): HoldfastError {
+  return new HoldfastError('HF_SCHEDULE_NOT_FOUND', {
+    detail: `the keyspace has no schedule ${JSON.stringify(name)}`,
+  });
 }
 
 function checkDefinition(given: ScheduleDefinition): StoredSchedule {
@@ -90,14 +148,18 @@ function checkDefinition(given: ScheduleDefinition): StoredSchedule {
   checkJson('the body', body, SCHEDULE_BODY_BYTES_MAX);
   checkMessage({ body, priority, group, maxAttempts, backoffMs });
   checkInteger('the catch-up window', catchUpMs, CATCH_UP_MS_MIN, DELAY_MS_MAX);
-  return { cron, timeZone, queue, body, priority, group, maxAttempts, backoffMs, catchUpMs };
+  const overlap = given.overlap === 'skip' ? given.overlap : undefined;
+  return { cron, timeZone, queue, body, priority, group, maxAttempts, backoffMs, catchUpMs, overlap };
 }
 
-function toScheduleInfo(record: ProducerRecord<StoredSchedule, ScheduleCheckpoint>): ScheduleInfo {
+function toScheduleInfo(record: ScheduleRecord): ScheduleInfo {
+  const { lastMessage: _, paused = false, ...times } = record.checkpoint;
   return {
     name: record.name,
     ...record.definition,
-    ...record.checkpoint,
+    overlap: record.definition.overlap ?? 'allow',
+    paused,
+    ...times,
     owner: toOwnerInfo(record.owner),
     failure: record.failure,
   };

@@ -41,6 +41,39 @@ describe('a schedule', () => {
       expect(runners[0].status()).toContainEqual({ kind: 'schedule', running: 0, failed: 0, lagMs: 0 });
     }));
 
+  it.each([undefined, 'g'])(
+    'skips occurrences until its last message is acknowledged or dead, in the group %s',
+    (group) =>
+      inCluster(async (db, world) => {
+        const [{ schedules }, queue] = [db.keyspace('default'), db.queue('ticks')];
+        const definition = { ...EVERY_SECOND, overlap: 'skip', group } as const;
+        await schedules.put('a', definition);
+        for (const isDead of [false, true, false]) {
+          await world.sleep(3000);
+          const [message] = await queue.receive({ waitMs: 1000 });
+          await schedules.put('a', { ...definition, cron: isDead ? '@every 1s' : definition.cron });
+          await world.sleep(3000);
+          await expect(schedules.run('a')).rejects.toMatchObject({ code: 'HF_CONFLICT' });
+          expect(await queue.stats()).toMatchObject({ waiting: 0, inFlight: 1 });
+          await (isDead ? message.retry({ dead: true }) : message.acknowledge());
+        }
+      }),
+  );
+
+  it('stays paused when it is put again, runs on request, and does not catch up when it is resumed', () =>
+    inCluster(async (db, world) => {
+      const { schedules } = db.keyspace('default');
+      await schedules.put('a', { ...EVERY_SECOND, cron: '@yearly' });
+      await schedules.pause('a');
+      expect(await schedules.put('a', EVERY_SECOND)).toMatchObject({ paused: true });
+      const id = await schedules.run('a');
+      await world.sleep(5000);
+      expect(await db.queue('ticks').receive({ maxMessages: 10 })).toMatchObject([{ id, schedule: 'a' }]);
+      const { nextAtMs } = await schedules.resume('a');
+      await world.sleep(2000);
+      expect(await listTimes(db)).toEqual(seconds(nextAtMs, nextAtMs + 1000));
+    }));
+
   it('catches up after an outage, and skips only what is older than its window', () =>
     inCluster(async (db, world) => {
       await db.keyspaces.create('brief');

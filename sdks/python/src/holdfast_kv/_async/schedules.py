@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import AsyncIterator
 from functools import partial
-from typing import Any, Unpack
+from typing import Any, Literal, Unpack
 
 from .. import _shapes as shapes
 from .._errors import HoldfastError
@@ -35,6 +35,7 @@ class AsyncSchedules:
         max_attempts: int | None = None,
         backoff_ms: int | None = None,
         catch_up_ms: int | None = None,
+        overlap: Literal["allow", "skip"] | None = None,
         owner_key: str | None = None,
         **options: Unpack[CallOptions],
     ) -> Schedule:
@@ -45,6 +46,7 @@ class AsyncSchedules:
             time_zone: A name of the IANA database. Defaults to `UTC`.
             body: The body of every message, at most 16 KiB as JSON.
             catch_up_ms: Occurrences that are later than this after an outage are skipped. Defaults to a day.
+            overlap: With `skip`, an occurrence is skipped while the last message is waiting or in flight.
             owner_key: The API key that gets the schedule: its id for an administrator of the cluster, and
                 otherwise the whole key. Defaults to the caller.
         """
@@ -58,6 +60,7 @@ class AsyncSchedules:
             max_attempts=max_attempts,
             backoff_ms=backoff_ms,
             catch_up_ms=catch_up_ms,
+            overlap=overlap,
             owner_key=owner_key,
         )
         request = Request("PUT", self._path(name), "unrepeatable", given(options, CallOptions), body=members)
@@ -79,6 +82,26 @@ class AsyncSchedules:
         request = Request("DELETE", self._path(name), "unrepeatable", given(options, CallOptions))
         request.recognizes_copies = True
         return bool((await self._transport.send(request, shapes.SCHEDULE_DELETED)).json["deleted"])
+
+    async def pause(self, name: str, **options: Unpack[CallOptions]) -> Schedule:
+        """Skips its occurrences until it is resumed, even if it is put again."""
+        return _to_schedule(await self._act(name, "pause", shapes.SCHEDULE, options))
+
+    async def resume(self, name: str, **options: Unpack[CallOptions]) -> Schedule:
+        """Continues with the next occurrence in the future."""
+        return _to_schedule(await self._act(name, "resume", shapes.SCHEDULE, options))
+
+    async def run(self, name: str, **options: Unpack[CallOptions]) -> str:
+        """Enqueues one additional message now, even during a pause, and returns its id.
+
+        Raises `HF_CONFLICT` if `overlap` is `skip` and the last message is unfinished.
+        """
+        return str((await self._act(name, "run", shapes.SCHEDULE_RUN, options))["id"])
+
+    async def _act(self, name: str, action: str, shape: shapes.Shape, options: CallOptions) -> Any:
+        request = Request("POST", f"{self._path(name)}:{action}", "unrepeatable", given(options, CallOptions))
+        request.recognizes_copies = True
+        return (await self._transport.send(request, shape)).json
 
     def _path(self, *names: str) -> str:
         return resource_path(self._keyspace, "schedules", *names)

@@ -5,7 +5,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from functools import partial
-from typing import Any, Unpack
+from typing import Any, Literal, Unpack
 
 from .. import _shapes as shapes
 from .._errors import HoldfastError
@@ -36,6 +36,7 @@ class Schedules:
         max_attempts: int | None = None,
         backoff_ms: int | None = None,
         catch_up_ms: int | None = None,
+        overlap: Literal["allow", "skip"] | None = None,
         owner_key: str | None = None,
         **options: Unpack[CallOptions],
     ) -> Schedule:
@@ -46,6 +47,7 @@ class Schedules:
             time_zone: A name of the IANA database. Defaults to `UTC`.
             body: The body of every message, at most 16 KiB as JSON.
             catch_up_ms: Occurrences that are later than this after an outage are skipped. Defaults to a day.
+            overlap: With `skip`, an occurrence is skipped while the last message is waiting or in flight.
             owner_key: The API key that gets the schedule: its id for an administrator of the cluster, and
                 otherwise the whole key. Defaults to the caller.
         """
@@ -59,6 +61,7 @@ class Schedules:
             max_attempts=max_attempts,
             backoff_ms=backoff_ms,
             catch_up_ms=catch_up_ms,
+            overlap=overlap,
             owner_key=owner_key,
         )
         request = Request("PUT", self._path(name), "unrepeatable", given(options, CallOptions), body=members)
@@ -80,6 +83,26 @@ class Schedules:
         request = Request("DELETE", self._path(name), "unrepeatable", given(options, CallOptions))
         request.recognizes_copies = True
         return bool((self._transport.send(request, shapes.SCHEDULE_DELETED)).json["deleted"])
+
+    def pause(self, name: str, **options: Unpack[CallOptions]) -> Schedule:
+        """Skips its occurrences until it is resumed, even if it is put again."""
+        return _to_schedule(self._act(name, "pause", shapes.SCHEDULE, options))
+
+    def resume(self, name: str, **options: Unpack[CallOptions]) -> Schedule:
+        """Continues with the next occurrence in the future."""
+        return _to_schedule(self._act(name, "resume", shapes.SCHEDULE, options))
+
+    def run(self, name: str, **options: Unpack[CallOptions]) -> str:
+        """Enqueues one additional message now, even during a pause, and returns its id.
+
+        Raises `HF_CONFLICT` if `overlap` is `skip` and the last message is unfinished.
+        """
+        return str((self._act(name, "run", shapes.SCHEDULE_RUN, options))["id"])
+
+    def _act(self, name: str, action: str, shape: shapes.Shape, options: CallOptions) -> Any:
+        request = Request("POST", f"{self._path(name)}:{action}", "unrepeatable", given(options, CallOptions))
+        request.recognizes_copies = True
+        return (self._transport.send(request, shape)).json
 
     def _path(self, *names: str) -> str:
         return resource_path(self._keyspace, "schedules", *names)

@@ -76,6 +76,7 @@ const SCHEDULE: Fields<Omit<ScheduleDefinition, 'body'>> = {
   timeZone: string,
   queue: string,
   catchUpMs: number,
+  overlap: oneOf('allow', 'skip'),
   ownerKey: string,
 };
 const DEMAND = { maxMessages: number, waitMs: number, visibilityMs: number };
@@ -88,6 +89,7 @@ const REQUEST = {
   meter: implementing('a meter', 'chargeWritten'),
   leaseTenant: string,
   repeatedSince: number,
+  permittedQueue: string,
   mayReadPrefix: callable,
   owner: having('an owner', { id: string, tenant: string }),
 };
@@ -203,6 +205,9 @@ export const COORDINATION: Signatures<Coordination> = {
   }),
   getSchedule: rejects({ schedule: queue, options: requestOptions }),
   deleteSchedule: rejects({ schedule: queue, options: requestOptions }),
+  pauseSchedule: rejects({ schedule: queue, options: requestOptions }),
+  resumeSchedule: rejects({ schedule: queue, options: requestOptions }),
+  runSchedule: rejects({ schedule: queue, options: requestOptions }),
   listSchedules: rejects({
     request: object({ keyspace: nameOrId, prefix: string, after: string, limit: number }, 'keyspace'),
     options: requestOptions,
@@ -275,6 +280,9 @@ export const SCHEDULES = {
   }),
   get: rejects({ name: string, options: callOptions }),
   delete: rejects({ name: string, options: callOptions }),
+  pause: rejects({ name: string, options: callOptions }),
+  resume: rejects({ name: string, options: callOptions }),
+  run: rejects({ name: string, options: callOptions }),
   list: throws({ options: options({ ...CALL, prefix: string }) }),
 };
 export const QUEUE = {

@@ -60,6 +60,36 @@ export class Schedules {
     return (await this.#session.coordination.deleteSchedule(named, options)).deleted;
   }
 
+  /**
+   * Skips its occurrences until it is resumed, even if it is put again.
+   *
+   * @throws HoldfastError `HF_SCHEDULE_NOT_FOUND`
+   */
+  async pause(name: string, options: CallOptions = {}): Promise<Schedule> {
+    const named = { keyspace: this.#keyspace, name };
+    return toSchedule(await this.#session.coordination.pauseSchedule(named, options));
+  }
+
+  /**
+   * Continues with the next occurrence in the future.
+   *
+   * @throws HoldfastError `HF_SCHEDULE_NOT_FOUND`
+   */
+  async resume(name: string, options: CallOptions = {}): Promise<Schedule> {
+    const named = { keyspace: this.#keyspace, name };
+    return toSchedule(await this.#session.coordination.resumeSchedule(named, options));
+  }
+
+  /**
+   * Enqueues one additional message now, even during a pause, and returns its id.
+   *
+   * @throws HoldfastError `HF_SCHEDULE_NOT_FOUND`; `HF_CONFLICT` if `overlap` is `skip` and the last message is unfinished
+   */
+  async run(name: string, options: CallOptions = {}): Promise<string> {
+    const named = { keyspace: this.#keyspace, name };
+    return (await this.#session.coordination.runSchedule(named, options)).id;
+  }
+
   /** In the order of their names. The deadline applies to each page. */
   async *list({
     prefix,

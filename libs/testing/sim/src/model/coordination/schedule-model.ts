@@ -41,6 +41,7 @@ export class ScheduleModel {
   async change(session: Session, random: Random): Promise<void> {
     const { call, clock, knowledge } = session;
     const { schedules } = open(session);
+    if (randomChance(random, 0.2)) return this.#control(session);
     if (randomChance(random, 0.3)) {
       const name = `brief/${knowledge.nextId()}`;
       await send(session, 'put schedule', schedules.put(name, DEFINITION, call), REPLACED);
@@ -56,6 +57,28 @@ export class ScheduleModel {
     const result = await send(session, 'put schedule', schedules.put(STEADY, definition, call), REPLACED);
     if (!(result instanceof HoldfastError) && result.lastAtMs !== undefined)
       this.#reported.add(result.lastAtMs);
+  }
+
+  /** Nobody receives from the queue of this schedule, so it can never have a second message. */
+  async #control(session: Session): Promise<void> {
+    const { call, clock, client, knowledge } = session;
+    const { schedules } = open(session);
+    const name = `single/${knowledge.nextId()}`;
+    const work = async (): Promise<void> => {
+      await schedules.put(name, { ...DEFINITION, queue: name, overlap: 'skip' }, call);
+      const paused = await schedules.pause(name, call);
+      await clock.sleep(PERIOD_MS);
+      if ((await schedules.get(name, call))?.lastAtMs !== paused.lastAtMs)
+        throw violation('schedule-early', 'A paused schedule has enqueued a message.', { name });
+      await schedules.resume(name, call);
+      await session.attempt(schedules.run(name, call), CONFLICT, REPLACED);
+      await clock.sleep(PERIOD_MS);
+      await schedules.delete(name, call);
+      const { waiting } = await client.keyspace(SCHEDULED_KEYSPACE).queue(name).stats(call);
+      if (waiting > 1)
+        throw violation('schedule-duplicate', 'A schedule that skips has two unfinished messages.', { name });
+    };
+    await session.attempt(work(), REPLACED);
   }
 
   async consume(session: Session): Promise<void> {

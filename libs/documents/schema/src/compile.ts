@@ -31,17 +31,18 @@ import {
   TYPE_OF_BYTE,
 } from './schema-node.ts';
 import { StringTable } from './string-table.ts';
+import { adviseOnKeyword } from './keyword-advice.ts';
 
 /** The size of all patterns of a schema: about one for each character, with repetitions such as `{1,64}` written out. */
 const PATTERN_SIZE_MAX = 100_000;
 /** Deepest nesting of subschemas, and longest chain of references and combinations that apply to one value. */
-const SCHEMA_DEPTH_MAX = 64;
+export const SCHEMA_DEPTH_MAX = 64;
 /** Longest `$id`, in characters, after it is resolved. */
-const SCHEMA_ID_CHARS_MAX = 1024;
+export const SCHEMA_ID_CHARS_MAX = 1024;
 /** A message shows so many characters of a part of the schema. */
 const EXCERPT_CHARS = 120;
 
-const DIALECT = 'https://json-schema.org/draft/2020-12/schema';
+export const DIALECT = 'https://json-schema.org/draft/2020-12/schema';
 /** Keywords without an effect on validation. The last four are from OpenAPI and from the metadata of zod. */
 const ANNOTATIONS: ReadonlySet<string> = new Set(
   `title description default examples deprecated readOnly writeOnly $comment contentEncoding contentMediaType contentSchema
@@ -158,14 +159,14 @@ class Compiler {
       this.#compileArray(site) ||
       this.#compileObject(site);
     if (!isKnown || !KEYWORDS.has(site.keyword))
-      throw refuse(site, 'this keyword cannot be enforced: remove it, or correct its name');
+      throw refuse(site, `this keyword cannot be enforced: ${adviseOnKeyword(site.keyword)}`);
   }
 
   #compileCore(site: Site): boolean {
     switch (site.keyword) {
       case '$schema':
         if (this.#readText(site).replace(/#$/, '') !== DIALECT)
-          throw refuse(site, `the only dialect is ${DIALECT}`);
+          throw refuse(site, `this dialect is unknown: generate the schema for ${DIALECT}`);
         return true;
       case '$anchor':
         if (!/^[A-Za-z_][\w.-]*$/.test(this.#readText(site)))
@@ -407,7 +408,10 @@ class Compiler {
     return names.reduce((types, at) => {
       const name = this.#readText({ ...site, at });
       if (!Object.hasOwn(JsonType, name))
-        throw refuse(site, `the types are ${Object.keys(JsonType).join(', ')}`);
+        throw refuse(
+          site,
+          `the types are ${Object.keys(JsonType).join(', ')}: declare the JSON form of the value, such as a string for a date`,
+        );
       return types | JsonType[name as keyof typeof JsonType];
     }, 0);
   }
@@ -422,7 +426,7 @@ class Compiler {
 
   #name(uri: string, node: SchemaNode): void {
     if (this.#named.has(uri))
-      throw createError(node.location, 'another schema has the same "$id" or "$anchor"');
+      throw createError(node.location, 'another schema has the same "$id" or "$anchor": rename one of them');
     this.#named.set(uri, node);
   }
 

@@ -5,6 +5,7 @@ import { decodeCodePoints, encodeCodePoints, lookUpProperty } from './pattern/co
 import { SchemaError } from './schema-error.ts';
 import type { SchemaNode } from './schema-node.ts';
 import type { KeySchema } from './key-rule.ts';
+import { normalize } from './normalize.ts';
 
 /** The JSON text of a schema, in bytes, without white space. */
 export const SCHEMA_BYTES_MAX: number = 128 * 1024;
@@ -26,9 +27,10 @@ export interface SchemaDefinition {
   readonly key?: KeySchema | undefined;
 }
 
-/** Checks a JSON Schema, removes its white space, and fixes its Unicode properties. @throws SchemaError */
+/** Checks a JSON Schema, rewrites it as draft 2020-12 without white space, and fixes its Unicode properties. @throws SchemaError */
 export function createDefinition(source: string): SchemaDefinition {
-  const text = compact(source);
+  const compacted = compact(source);
+  const text = normalize(toBytes(compacted)) ?? compacted;
   const unicode = new Map<string, string>();
   compile(toBytes(text), (name) => {
     if (!unicode.has(name)) {

@@ -25,6 +25,36 @@ async function createRows({ client }: BackupCluster, second: unknown = { n: 2 })
   await client.cluster.split('rows', 'm');
 }
 
+it('refuses no write while a field is allowed, deployed, backfilled and required', async () => {
+  const world = new BackupCluster(1, createStore());
+  const { client } = world;
+  const closed = { ...SCHEMA, additionalProperties: false };
+  const allowed = { ...closed, properties: { ...SCHEMA.properties, rank: { type: 'integer' } } };
+  const rows = client.keyspace('rows');
+  let n = 0;
+  /** Each instance of the application inserts rows with its fields, and patches an old row, until the step has ended. */
+  const underWrites = async (step: Promise<unknown>, ...instances: readonly object[]): Promise<void> => {
+    const state = { isOver: false };
+    const write = async (fields: object): Promise<void> => {
+      do {
+        await rows.set(`k${n++}`, { n, ...fields });
+        await rows.update('z', { n });
+      } while (!state.isOver);
+    };
+    await Promise.all([step.finally(() => (state.isOver = true)), ...instances.map(write)]);
+  };
+  await run(world, async () => {
+    await createRows(world);
+    await client.schemas.set('rows', closed);
+    await expect(rows.set('early', { n, rank: 1 })).rejects.toMatchObject(VIOLATION);
+    await underWrites(client.schemas.set('rows', allowed), {});
+    await underWrites(Promise.resolve(), {}, { rank: 1 });
+    await underWrites(client.query('UPDATE "rows" SET rank = 3 WHERE rank IS NULL'), { rank: 1 });
+    await underWrites(client.schemas.set('rows', { ...allowed, required: ['n', 'rank'] }), { rank: 1 });
+    expect(await client.schemas.describe('rows')).toMatchObject({ state: 'valid' });
+  });
+});
+
 it('validates a large keyspace in steps, which any client continues', FULL_SCALE_ONLY, async () => {
   const world = new BackupCluster(1, createStore());
   const { client } = world;

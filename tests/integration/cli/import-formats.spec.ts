@@ -215,3 +215,15 @@ it('reads an export of DynamoDB into a table, whose API returns the same items',
     { value: { nested: { list: [true, null] } } },
   ]);
 });
+
+it('imports what a spreadsheet exports in a German locale', async () => {
+  const file = join(folder, 'prices.csv');
+  writeFileSync(file, 'id;name;price\r\n1;Käse;1.234,5\r\n;;\r\n', 'latin1');
+  const args = ['import', file, '-k', keyspace, '--key', 'id'];
+  expect(await holdfast(...args)).toMatchObject({
+    code: 2,
+    err: expect.stringContaining('--encoding') as string,
+  });
+  expect((await holdfast(...args, '--encoding', 'windows-1252')).code).toBe(0);
+  expect((await holdfast('get', '1', '-k', keyspace)).out).toContain('{"id":1,"name":"Käse","price":1234.5}');
+});

@@ -1,5 +1,5 @@
 import { appendFileSync, existsSync, statSync, writeFileSync } from 'node:fs';
-import { COLUMN_TYPES, type ColumnType, createKeyPrefix, detectFormat } from '@holdfast/import';
+import { COLUMN_TYPES, type ColumnType, createKeyPrefix, detectImportFormat } from '@holdfast/import';
 import { createDefinition, Schema } from '@holdfast/schema';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../cluster-error.ts';
@@ -63,6 +63,22 @@ export function addImportCommand(command: Command, output: Output): void {
       `CSV: the type of a column, which is ${COLUMN_TYPES.join(', ')}; repeatable`,
       parseType,
     )
+    .option(
+      '--delimiter <character>',
+      'CSV: the character between fields, or tab; by default it is detected',
+      (text) => (text === 'tab' || text === '\\t' ? '\t' : text),
+    )
+    .option(
+      '--encoding <name>',
+      'CSV: such as windows-1252; by default UTF-8, or UTF-16 with a byte order mark',
+      nonEmpty,
+    )
+    .addOption(
+      new Option('--decimal <separator>', 'CSV: the decimal separator; by default it is detected').choices([
+        '.',
+        ',',
+      ]),
+    )
     .option('--strings', 'CSV: every column without --type has strings')
     .option(
       '--null <text>',
@@ -91,7 +107,7 @@ async function importFiles(files: readonly string[], options: ImportOptions, out
   const {
     keyspace,
     report,
-    format = detectFormat(file),
+    format = detectImportFormat(file),
     resume = false,
     rewrite = false,
     json = false,
@@ -117,9 +133,9 @@ async function importFiles(files: readonly string[], options: ImportOptions, out
   });
   const types = source.columns?.map(({ name, type, source: from }) => [name, type, from]);
   if (types !== undefined && !json) output.note(columns(['column', 'type', 'from'], types));
-  const { generateKeys, null: nullMarker } = options;
+  const { generateKeys, null: nullMarker, delimiter, encoding } = options;
   const target = { keyspace, keyspaceId: described?.id, keyScope: store.keyScope };
-  const reading = { key, generateKeys, nullMarker, columns: source.columns };
+  const reading = { key, generateKeys, nullMarker, delimiter, encoding, columns: source.columns };
   const checkpoint = isResumable ? new ImportCheckpoint(file, target, reading) : undefined;
   const before = resume ? checkpoint?.resume(rewrite) : undefined;
   await source.checkKeys();

@@ -24,7 +24,7 @@ export const IMPORT_FORMATS = [...FORMATS, 'dynamodb', 'etcd'] as const;
 export type ImportFormat = (typeof IMPORT_FORMATS)[number];
 
 /** The options that turn the records of a file into rows. */
-export interface SourceOptions {
+export interface SourceOptions extends Pick<CsvOptions, 'delimiter' | 'encoding' | 'decimal'> {
   readonly format: ImportFormat;
   /** The fields that have the key. */
   readonly key?: readonly string[] | undefined;
@@ -43,7 +43,10 @@ export function checkSourceOptions(options: SourceOptions): void {
   if (hasDocuments && format === 'etcd') throw new UsageError('a dump of etcd has its own keys');
   if (format === 'dynamodb' && (generateKeys === true || (key?.length ?? 0) > 2))
     throw new UsageError('the key of an item is its partition key, and possibly its sort key');
-  const ofCsv = (['strings', 'type', 'null'] as const).find((name) => options[name] !== undefined);
+  const ofDialect = (['delimiter', 'encoding'] as const).find((name) => options[name] !== undefined);
+  if (ofDialect !== undefined && format !== 'csv')
+    throw new UsageError(`--${ofDialect} applies to --format csv`);
+  const ofCsv = (['decimal', 'strings', 'type', 'null'] as const).find((name) => options[name] !== undefined);
   if (ofCsv !== undefined && !(hasDocuments && format === 'csv'))
     throw new UsageError(`--${ofCsv} applies to CSV with --key or --generate-keys`);
 }
@@ -121,7 +124,7 @@ export class ImportSource {
       return readItems(readJsonRecords(validUtf8(input)), key);
     }
     const rule: KeyRule | undefined = generateKeys === true ? { prefix: keyPrefix } : key && { fields: key };
-    if (rule === undefined) return readEntries(format, input);
+    if (rule === undefined) return readEntries(format, input, this.#options);
     const { columns } = this;
     return toRows(
       columns
@@ -132,6 +135,14 @@ export class ImportSource {
   }
 }
 
-function toCsvOptions({ key, type, strings, null: nullMarker }: SourceOptions): CsvOptions {
-  return { key, types: type, strings, nullMarker };
+function toCsvOptions({
+  key,
+  type,
+  strings,
+  null: nullMarker,
+  delimiter,
+  encoding,
+  decimal,
+}: SourceOptions): CsvOptions {
+  return { key, types: type, strings, nullMarker, delimiter, encoding, decimal };
 }

@@ -1,5 +1,12 @@
 import type { Readable } from 'node:stream';
-import { type Format, parseCsv, readJsonRecords, type Unreadable, validUtf8 } from '@holdfast/import';
+import {
+  type CsvDialect,
+  type Format,
+  parseCsv,
+  readJsonRecords,
+  type Unreadable,
+  validUtf8,
+} from '@holdfast/import';
 import { parseVerbatimJson } from '@holdfast/json';
 import { stringify } from 'csv-stringify/sync';
 import type { Entry, Row } from '../store/store.ts';
@@ -44,8 +51,12 @@ export function formatLine(format: Format, row: Row, exact: boolean): string {
 }
 
 /** Parses the rows of a stream, each with its position in the input. A record of JSON that is too long is unreadable. @throws UsageError with the position. */
-export async function* readEntries(format: Format, input: Readable): AsyncGenerator<Numbered | Unreadable> {
-  if (format === 'csv') yield* readCsv(input);
+export async function* readEntries(
+  format: Format,
+  input: Readable,
+  dialect: CsvDialect = {},
+): AsyncGenerator<Numbered | Unreadable> {
+  if (format === 'csv') yield* readCsv(input, dialect);
   else yield* readLines(validUtf8(input));
 }
 
@@ -82,12 +93,12 @@ function parseObject(text: string): JsonRow {
   throw new RowError('it is not a JSON object');
 }
 
-async function* readCsv(input: Readable) {
+async function* readCsv(input: Readable, { delimiter, encoding }: CsvDialect) {
   const columns = (names: string[]): string[] => {
     checkNames(names, CSV_COLUMNS, 'the column');
     return names;
   };
-  for await (const { record, line } of parseCsv<CsvRow>(input, { columns })) {
+  for await (const { record, line } of parseCsv<CsvRow>(input, { columns, delimiter, encoding })) {
     yield { entry: atLine(line, entryOfCsv, record), line };
   }
 }

@@ -3,9 +3,13 @@ import { JsonType, type Schema } from '@holdfast/schema';
 import { type Cell, COLUMN_TYPES, ColumnInference, type ColumnType, convertCell } from './column-types.ts';
 import { InputError, type Unreadable } from './input.ts';
 import type { JsonRecord } from './json-records.ts';
-import { parseCsv } from './parse-csv.ts';
+import { type CsvRecord, parseCsv } from './parse-csv.ts';
+import type { CsvDialect } from './csv-dialect.ts';
+import { SeparatorInference, toDecimalPoint } from './decimal-comma.ts';
 
-export interface CsvOptions {
+export interface CsvOptions extends CsvDialect {
+  /** The decimal separator of all numbers. Default: a point, except in columns that clearly have a comma. */
+  readonly decimal?: '.' | ',' | undefined;
   /** The columns that have the key. */
   readonly key?: readonly string[] | undefined;
   /** The types that the user has chosen, by column. */
@@ -22,10 +26,10 @@ export interface InferredColumn {
   readonly name: string;
   /** Those that all its cells have; the preferred one is first. */
   readonly types: readonly ColumnType[];
+  readonly hasDecimalComma?: true;
 }
 
-export interface Column {
-  readonly name: string;
+export interface Column extends Omit<InferredColumn, 'types'> {
   readonly type: ColumnType;
   readonly source: 'option' | 'schema' | 'inferred';
   /** A null becomes a member. Otherwise the document lacks it. */
@@ -42,22 +46,32 @@ export async function chooseColumns(
   return (await inferColumns(input, options)).map((column) => chooseColumn(column, options));
 }
 
-/** The first half of {@link chooseColumns}, which reads the whole input. Of the options, only `nullMarker` changes its result. @throws InputError */
+/** The first half of {@link chooseColumns}, which reads the whole input. The key, the types and the schema do not change its result. @throws InputError */
 export async function inferColumns(
   input: AsyncIterable<Uint8Array>,
   options: CsvOptions,
 ): Promise<readonly InferredColumn[]> {
   let names: readonly string[] | undefined;
   let inferences: readonly ColumnInference[] = [];
-  for await (const { record: cells } of readCells(input)) {
+  let separators: readonly SeparatorInference[] = [];
+  for await (const { record: cells, delimiter } of readCells(input, options)) {
     if (names === undefined) {
       names = checkHeader(cells, options);
       inferences = names.map(() => new ColumnInference());
+      separators = names.map(() => new SeparatorInference());
     } else if (cells.length === names.length) {
-      for (const [i, cell] of cells.entries()) if (!isNull(cell, options)) inferences[i].add(cell);
+      for (const [i, cell] of cells.entries()) {
+        if (isNull(cell, options)) continue;
+        inferences[i].add(cell);
+        separators[i].add(cell, delimiter);
+      }
     }
   }
-  return (names ?? []).map((name, i) => ({ name, types: inferences[i].types }));
+  const isCommaFile = separators.some(({ showsComma }) => showsComma);
+  return (names ?? []).map((name, i) => ({
+    name,
+    ...separators[i].decide(inferences[i].types, options.decimal, isCommaFile),
+  }));
 }
 
 /** The JSON of each record, or why it has none. @param columns from {@link chooseColumns} for the same input */
@@ -67,13 +81,19 @@ export async function* readCsvRecords(
   options: CsvOptions,
 ): AsyncGenerator<JsonRecord | Unreadable> {
   const prefixes = columns.map(({ name }) => `${JSON.stringify(name)}:`);
+  const firstUnnamed = columns.findIndex(({ name }) => name === '');
   const toRecord = (cells: readonly Cell[], line: number): JsonRecord | Unreadable => {
     if (cells.length !== columns.length)
       return { line, reason: `it has ${cells.length} fields, and the header has ${columns.length}` };
     const members: string[] = [];
-    for (const [i, { name, type, keepsNull }] of columns.entries()) {
+    for (const [i, { name, type, keepsNull, hasDecimalComma }] of columns.entries()) {
+      // A spreadsheet exports columns that have neither a name nor values, and pandas writes its index without a name.
+      if (name === '' && cells[i].text === '' && (!cells[i].isQuoted || i !== firstUnnamed)) continue;
+      if (name === '' && i !== firstUnnamed)
+        return { line, reason: `its field ${i + 1} has no name in the header` };
       const isMissing = isNull(cells[i], options);
-      const json = isMissing ? 'null' : convertCell(type, cells[i].text);
+      const text = type === 'number' && hasDecimalComma ? toDecimalPoint(cells[i].text) : cells[i].text;
+      const json = isMissing ? 'null' : text === undefined ? undefined : convertCell(type, text);
       if (json === undefined)
         return { line, reason: `its field ${JSON.stringify(name)} is not of the type ${type}` };
       if (keepsNull || !isMissing) members.push(prefixes[i] + json);
@@ -81,8 +101,11 @@ export async function* readCsvRecords(
     return { line, text: `{${members.join()}}` };
   };
   let isHeader = true;
-  for await (const { record, line } of readCells(input)) {
-    if (!isHeader) yield toRecord(record, line);
+  for await (const { record, line } of readCells(input, options)) {
+    // A spreadsheet exports its empty rows. With generated keys, they are kept as rows of nulls.
+    const isBlank =
+      (options.key?.length ?? 0) > 0 && record.length > 1 && record.every(({ text }) => text === '');
+    if (!isHeader && !isBlank) yield toRecord(record, line);
     isHeader = false;
   }
 }
@@ -90,8 +113,11 @@ export async function* readCsvRecords(
 /** The header and the records. An empty line is a record only if there is one column: that is how `COPY` writes its null. */
 async function* readCells(
   input: AsyncIterable<Uint8Array>,
-): AsyncGenerator<{ readonly record: readonly Cell[]; readonly line: number }> {
+  { delimiter, encoding }: CsvDialect,
+): AsyncGenerator<CsvRecord<readonly Cell[]>> {
   const records = parseCsv<readonly Cell[]>(input, {
+    delimiter,
+    encoding,
     relax_column_count: true,
     skip_empty_lines: false,
     cast: (text, isQuoted): Cell => ({ text, isQuoted }),
@@ -110,12 +136,13 @@ function isNull({ text, isQuoted }: Cell, { nullMarker = '' }: CsvOptions): bool
 }
 
 /** The second half of {@link chooseColumns}. */
-export function chooseColumn({ name, types: inferred }: InferredColumn, options: CsvOptions): Column {
+export function chooseColumn({ types: inferred, ...column }: InferredColumn, options: CsvOptions): Column {
+  const { name } = column;
   const { key = [], types, strings, nullMarker, schema } = options;
   const allowed = schema?.findTypes([name]) ?? ALL_TYPES;
   const keepsNull = allowed === ALL_TYPES ? nullMarker !== undefined : (allowed & JsonType.null) !== 0;
   const chosen = types?.get(name) ?? (strings === true ? 'string' : undefined);
-  if (chosen !== undefined) return { name, type: chosen, source: 'option', keepsNull };
+  if (chosen !== undefined) return { ...column, type: chosen, source: 'option', keepsNull };
   // A key is a string or a number.
   const usable = inferred.filter(
     (type) => !key.includes(name) || ['number', 'timestamp', 'string'].includes(type),
@@ -124,12 +151,17 @@ export function chooseColumn({ name, types: inferred }: InferredColumn, options:
     schema === undefined || allowed === ALL_TYPES
       ? []
       : COLUMN_TYPES.filter((type) => fits(type, schema, name));
-  if (fitting.length === 0) return { name, type: usable[0], source: 'inferred', keepsNull };
+  if (fitting.length === 0) return { ...column, type: usable[0], source: 'inferred', keepsNull };
   // If no type suits all cells, the records with the others are refused. An array type also takes JSON.
   const type = usable.find(
     (one) => fitting.includes(one) && (one !== 'json' || (allowed & JsonType.object) !== 0),
   );
-  return { name, type: type ?? fitting.find((one) => one !== 'json') ?? 'json', source: 'schema', keepsNull };
+  return {
+    ...column,
+    type: type ?? fitting.find((one) => one !== 'json') ?? 'json',
+    source: 'schema',
+    keepsNull,
+  };
 }
 
 /** Whether the schema allows a member of this type. A string is only rewritten as a timestamp if the schema demands one. */
@@ -146,11 +178,12 @@ function fits(type: ColumnType, schema: Schema, name: string): boolean {
 function checkHeader(cells: readonly Cell[], { key = [], types = new Map() }: CsvOptions): readonly string[] {
   const names = new Set<string>();
   for (const { text } of cells) {
-    if (names.has(text)) throw new InputError(`the header has the column ${JSON.stringify(text)} twice`);
+    if (text !== '' && names.has(text))
+      throw new InputError(`the header has the column ${JSON.stringify(text)} twice`);
     names.add(text);
   }
   const absent = [...key, ...types.keys()].find((name) => !names.has(name));
-  if (absent === undefined) return [...names];
+  if (absent === undefined) return cells.map(({ text }) => text);
   throw new InputError(
     `the header has no column ${JSON.stringify(absent)}; its columns are ${JSON.stringify([...names])}`,
   );

@@ -16,8 +16,17 @@ export {
   toDocuments,
   toKey,
 } from './documents.ts';
-export { detectFormat, type Format, FORMATS, InputError, type Unreadable, validUtf8 } from './input.ts';
+export {
+  detectFormat,
+  detectImportFormat,
+  type Format,
+  FORMATS,
+  InputError,
+  type Unreadable,
+  validUtf8,
+} from './input.ts';
 export { type JsonRecord, listMembers, readJsonRecords, splitArray } from './json-records.ts';
+export type { CsvDialect } from './csv-dialect.ts';
 export { parseCsv } from './parse-csv.ts';
 export { parseTime } from './parse-time.ts';
 export { splitLines } from './split-lines.ts';

@@ -20,15 +20,20 @@ export function detectFormat(path: string): Format {
   return FORMATS.find((format) => path.toLowerCase().replace(/\.gz$/, '').endsWith(`.${format}`)) ?? 'ndjson';
 }
 
+/** Like {@link detectFormat}, with the extension `.tsv`, which exports do not write. */
+export function detectImportFormat(path: string): Format {
+  return /\.tsv(?:\.gz)?$/i.test(path) ? 'csv' : detectFormat(path);
+}
+
 /** Passes on the chunks of valid UTF-8. The parsers would replace invalid bytes, and so merge different keys. */
-export async function* validUtf8(input: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+export async function* validUtf8(input: AsyncIterable<Uint8Array>, advice = ''): AsyncGenerator<Uint8Array> {
   const decoder = new TextDecoder('utf-8', { fatal: true });
   let line = 1;
   const check = (bytes?: Uint8Array): void => {
     try {
       decoder.decode(bytes, { stream: bytes !== undefined });
     } catch {
-      throw new InputError(`line ${line} is not valid UTF-8`);
+      throw new InputError(`line ${line} is not valid UTF-8${advice}`);
     }
   };
   for await (const chunk of input) {

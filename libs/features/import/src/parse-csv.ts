@@ -1,31 +1,67 @@
 import { CsvError, type Options, parse } from 'csv-parse';
-import { InputError, validUtf8 } from './input.ts';
+import { type CsvDialect, decodeText, detectLayout, prepend } from './csv-dialect.ts';
+import { InputError } from './input.ts';
 
 /** Longest record of CSV in an imported file, in bytes. A longer one stops the import. */
 const CSV_RECORD_BYTES_MAX = 4 * 1024 * 1024;
 
-interface ParseOptions extends Pick<Options, 'columns' | 'relax_column_count' | 'skip_empty_lines'> {
+interface ParseOptions
+  extends CsvDialect, Pick<Options, 'columns' | 'relax_column_count' | 'skip_empty_lines'> {
   readonly cast?: (text: string, isQuoted: boolean) => unknown;
 }
 
+export interface CsvRecord<T> {
+  readonly record: T;
+  /** Its last line. */
+  readonly line: number;
+  /** That of the file. */
+  readonly delimiter: string;
+}
+
 /**
- * The records of CSV in UTF-8, each with its last line. Their type follows from the options. Any line can end with CRLF, LF or CR.
+ * The records of CSV. Their type follows from the options. Any line can end with CRLF, LF or CR.
  *
  * @throws InputError
  */
 export async function* parseCsv<T>(
   input: AsyncIterable<Uint8Array>,
-  { cast = (text) => text, ...options }: ParseOptions,
-): AsyncGenerator<{ readonly record: T; readonly line: number }> {
+  { encoding, ...options }: ParseOptions,
+): AsyncGenerator<CsvRecord<T>> {
+  const texts = decodeText(input, encoding);
+  try {
+    for (let head = ''; ;) {
+      const next = await texts.next();
+      if (next.done !== true) head += next.value;
+      const layout = detectLayout(head, next.done === true, options.delimiter);
+      if (layout === undefined) continue;
+      const { delimiter, preambleChars } = layout;
+      return yield* parseText<T>(
+        prepend(head.slice(preambleChars), texts),
+        { ...options, delimiter },
+        Math.sign(preambleChars),
+      );
+    }
+  } finally {
+    await texts.return(undefined);
+  }
+}
+
+/** @param skippedLines the lines of the file before the text */
+async function* parseText<T>(
+  texts: AsyncIterable<string>,
+  { cast = (text) => text, ...options }: Omit<ParseOptions, 'encoding'> & { readonly delimiter: string },
+  skippedLines: number,
+): AsyncGenerator<CsvRecord<T>> {
   // Inside of quotes, the parser counts CRLF as two lines.
-  let surplusLines = 0;
+  let surplusLines = -skippedLines;
   /** The lines up to the end of the last record or the header, without the empty ones between records. */
-  let recordLines = options.columns === undefined ? 0 : 1;
-  const records: { readonly record: T; readonly line: number }[] = [];
+  let recordLines = skippedLines + (options.columns === undefined ? 0 : 1);
+  const records: CsvRecord<T>[] = [];
   const parser = parse({
     skip_empty_lines: true,
     ...options,
-    bom: true,
+    // The media type text/tab-separated-values has no quoting, so a field can have a single quote character.
+    relax_quotes: options.delimiter === '\t',
     max_record_size: CSV_RECORD_BYTES_MAX,
     // By default, the first line end is the only one, and any other becomes a part of a field.
     record_delimiter: ['\r\n', '\n', '\r'],
@@ -35,7 +71,7 @@ export async function* parseCsv<T>(
     },
     on_record(record, { lines, empty_lines: emptyLines }) {
       recordLines = lines - surplusLines - emptyLines;
-      records.push({ record: record as T, line: lines - surplusLines });
+      records.push({ record: record as T, line: lines - surplusLines, delimiter: options.delimiter });
       return null;
     },
   });
@@ -54,9 +90,7 @@ export async function* parseCsv<T>(
         error.message.replace(/(?<= line )\d+/, (line) => String(Number(line) - surplusLines)),
       );
   };
-  const decoder = new TextDecoder('utf-8', { ignoreBOM: true });
-  for await (const chunk of validUtf8(input)) {
-    const text = decoder.decode(chunk, { stream: true });
+  for await (const text of texts) {
     check(await new Promise((resolve) => parser.write(text, resolve)));
     yield* records.splice(0);
   }

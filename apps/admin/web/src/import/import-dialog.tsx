@@ -2,6 +2,7 @@ import {
   chooseColumn,
   COLUMN_TYPES,
   type ColumnType,
+  type CsvOptions,
   createKeyPrefix,
   inferColumns,
   type InferredColumn,
@@ -32,6 +33,16 @@ const PREVIEWED = 3;
 const REFUSALS_SHOWN = 20;
 const REFUSALS_KEPT = 100_000;
 const LIKELY_KEY = /^(?:_?id|key|uuid)$/i;
+
+const DIALECT_CHOICES = [
+  ['delimiter', 'Delimiter', [',', ';', '\t', '|']],
+  ['decimal', 'Decimal separator', ['.', ',']],
+  [
+    'encoding',
+    'Encoding',
+    ['windows-1252', 'windows-1250', 'windows-1251', 'macintosh', 'shift_jis', 'gbk', 'utf-16le'],
+  ],
+] as const;
 
 interface ImportDialogProps {
   readonly keyspace: string;
@@ -64,7 +75,7 @@ async function readFirst(
   return records;
 }
 
-async function inspect(pass: Pass, keyspace: string, nullMarker: string | undefined): Promise<Contents> {
+async function inspect(pass: Pass, keyspace: string, reading: CsvOptions): Promise<Contents> {
   if (!isCsv(pass.file)) {
     const records = await readFirst(pass, { csv: undefined, key: { prefix: '' } }, SAMPLED);
     return {
@@ -76,7 +87,7 @@ async function inspect(pass: Pass, keyspace: string, nullMarker: string | undefi
   }
   const text = (await readSchema(keyspace, pass.signal))?.text;
   const schema = text === undefined ? undefined : Schema.compile(createDefinition(text));
-  return { columns: await inferColumns(readBytes(pass), { nullMarker }), schema };
+  return { columns: await inferColumns(readBytes(pass), reading), schema };
 }
 
 /** The result of the latest work, which begins again when `inputs` change. */
@@ -99,7 +110,7 @@ function useWork<T>(work: (signal: AbortSignal) => Promise<T>, inputs: readonly 
 export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
   const share = useSignal(0);
   const onProgress = (read: number): void => void (share.value = read);
-  const nullMarker = useSignal<string | undefined>(undefined);
+  const csvOptions = useSignal<CsvOptions>({});
   const types = useSignal<ReadonlyMap<string, ColumnType>>(new Map());
   const chosenKey = useSignal<readonly string[] | undefined>(undefined);
   const allowsRepeats = useSignal(false);
@@ -110,12 +121,12 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
   useEffect(() => () => stop.abort(), []);
   const checkKeyspace = useMemo(() => rememberKeyspaces(keyspace), []);
   const prefix = useMemo(() => createKeyPrefix(Date.now()), []);
-  const { value: marker } = nullMarker;
+  const { value: reading } = csvOptions;
   const inspected = useWork(
-    async (signal) => ({ ...(await inspect({ file, signal, onProgress }, keyspace, marker)), marker }),
-    [marker],
+    async (signal) => ({ ...(await inspect({ file, signal, onProgress }, keyspace, reading)), reading }),
+    [reading],
   );
-  const contents = inspected.data?.marker === marker ? inspected.data : undefined;
+  const contents = inspected.data?.reading === reading ? inspected.data : undefined;
 
   const names = (contents?.columns ?? contents?.fields ?? []).map(({ name }) => name);
   const table = findActive(keyspace)?.table?.key;
@@ -130,7 +141,7 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
     const options = {
       key,
       types: new Map([...ofTable, ...types.value]),
-      nullMarker: marker,
+      ...reading,
       schema: contents?.schema,
     };
     const columns = contents?.columns?.map((column) => chooseColumn(column, options));
@@ -229,7 +240,7 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
             label="Fields of the file"
             isGrid
             rows={names.map((name, i) => ({ name, i }))}
-            idOf={({ name }) => name}
+            idOf={({ i }) => i}
             empty="No field was found in the file."
             columns={[
               { title: 'Field', cell: ({ name }) => name || '""' },
@@ -315,10 +326,31 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
               size={6}
               placeholder="empty"
               spellcheck={false}
-              onChange={({ currentTarget }) => (nullMarker.value = currentTarget.value || undefined)}
+              onChange={({ currentTarget }) =>
+                (csvOptions.value = { ...reading, nullMarker: currentTarget.value || undefined })
+              }
             />
           </label>
         )}
+        {isCsv(file) &&
+          DIALECT_CHOICES.map(([option, label, choices]) => (
+            <label key={option}>
+              {label}
+              <select
+                onChange={({ currentTarget }) => {
+                  chosenKey.value = undefined;
+                  csvOptions.value = { ...reading, [option]: currentTarget.value || undefined };
+                }}
+              >
+                <option value="">automatic</option>
+                {choices.map((choice) => (
+                  <option key={choice} value={choice}>
+                    {choice === '\t' ? 'tab' : choice}
+                  </option>
+                ))}
+              </select>
+            </label>
+          ))}
       </div>
       <Problem text={inspected.problem ?? preview.problem ?? problem.value} />
       <div class="buttons">

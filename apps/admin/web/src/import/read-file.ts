@@ -2,7 +2,7 @@
 import {
   type Column,
   type CsvOptions,
-  detectFormat,
+  detectImportFormat,
   InputError,
   type JsonRecord,
   type KeyedDocument,
@@ -37,7 +37,7 @@ export interface ImportPlan {
 }
 
 export function isCsv({ name }: File): boolean {
-  return detectFormat(name) === 'csv';
+  return detectImportFormat(name) === 'csv';
 }
 
 /** The bytes of a file, decompressed if they begin like gzip. @throws InputError */

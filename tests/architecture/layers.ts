@@ -73,7 +73,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/documents/expression': { core: true, imports: libs('io', 'json', 'index', 'wire') },
   'libs/documents/query': {
     core: true,
-    imports: libs('io', 'json', 'index', 'expression', 'wire', 'transport'),
+    imports: libs('io', 'json', 'schema', 'index', 'expression', 'wire', 'transport'),
   },
   'libs/base/wire': {
     core: true,

@@ -1,5 +1,6 @@
 import type { KeyspaceId, NodeId, RangeId } from '@holdfast/io';
 import {
+  type ScanSegment,
   type Condition,
   type Consistency,
   HoldfastError,
@@ -141,6 +142,8 @@ export interface ScanOperation extends BaseOperation<typeof OpKind.scan>, ReadFi
   /** From the last key to the first. */
   readonly reverse?: boolean | undefined;
   readonly keysOnly?: boolean | undefined;
+  /** Only the rows of this segment. A response can then have none, and still a resume key. Not over HTTP. */
+  readonly segment?: ScanSegment | undefined;
   /** The result has only the `count` of the rows. */
   readonly countOnly?: boolean | undefined;
   /** Without a revision: the result has that of its snapshot, for the following pages. */

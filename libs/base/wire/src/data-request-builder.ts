@@ -20,6 +20,7 @@ import {
 import { TableTemplate, vectorStart, writeVector } from './table-template.ts';
 import { putU53 } from './u53.ts';
 import { WRITE_WINDOW_STEP, type WriteWindow } from './write-window.ts';
+import { SCAN_SEGMENT_BYTES, type ScanSegment } from './scan-segment.ts';
 
 /** Options of a write. */
 export interface WriteOptions extends WriteWindow {
@@ -70,6 +71,7 @@ export interface ScanOptions {
   readonly limitBytes?: number;
   readonly reverse?: boolean;
   readonly keysOnly?: boolean;
+  readonly segment?: ScanSegment | undefined;
   /** Return the number of rows only. `limit` bounds it. */
   readonly countOnly?: boolean;
   /** Without a revision: the response is a snapshot and has its revision. */
@@ -409,6 +411,13 @@ export class DataRequestBuilder implements PayloadSource {
     view.setUint16(at + OP.endKeyLength, end.length, true);
     if (options.level !== undefined) view.setUint8(at + OP.level, options.level);
     this.#blob.append(end);
+    if (options.segment !== undefined) {
+      const value = new DataView(new ArrayBuffer(SCAN_SEGMENT_BYTES));
+      value.setUint32(0, options.segment.index, true);
+      value.setUint32(4, options.segment.total, true);
+      view.setUint32(at + OP.valueLength, SCAN_SEGMENT_BYTES, true);
+      this.#blob.append(new Uint8Array(value.buffer));
+    }
     return this.#count++;
   }
 

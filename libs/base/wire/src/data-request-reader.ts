@@ -36,6 +36,7 @@ import { getU53, isU53 } from './u53.ts';
 import { scalarU32, scalarU53, scalarU8, vectorAt, verifyTable } from './verifier.ts';
 import { WRITE_WINDOW_STEP } from './write-window.ts';
 import { FINGERPRINT_BYTES } from './fingerprint.ts';
+import { SCAN_SEGMENT_BYTES, type ScanSegment } from './scan-segment.ts';
 
 /**
  * A verified batch of operations, read in place without an object per operation. The caller keeps indexes below
@@ -158,6 +159,9 @@ export class DataRequestReader {
       kind === OpKind.schema;
     if (isOfKeyspace && writeParts !== 0) return 'HF_BAD_REQUEST';
     if (kind === OpKind.lookup && keyLength > IDEMPOTENCY_KEY_BYTES_MAX) return 'HF_IDEMPOTENCY_KEY_INVALID';
+    const segment = kind === OpKind.scan ? this.segment(index) : undefined;
+    if (segment !== undefined)
+      return writeParts === 0 && segment.index < segment.total ? undefined : 'HF_BAD_REQUEST';
     const hasValue = valueLength !== (isExport(kind) ? EXPORTED_VERSIONS_BYTES : 0) && !isEvaluated(kind);
     if (!isWrite(kind) && (writeParts !== 0 || hasValue)) return 'HF_BAD_REQUEST';
     return undefined;
@@ -319,6 +323,13 @@ export class DataRequestReader {
   value(index: number): Uint8Array {
     const start = this.#valueStart(index);
     return this.#bytes.subarray(start, start + this.valueLength(index));
+  }
+
+  /** Of a scan; undefined = all keys. */
+  segment(index: number): ScanSegment | undefined {
+    if (this.valueLength(index) !== SCAN_SEGMENT_BYTES) return undefined;
+    const value = toDataView(this.value(index));
+    return { index: value.getUint32(0, true), total: value.getUint32(4, true) };
   }
 
   /** Key, end key, content type and value, which are consecutive. */

@@ -146,6 +146,7 @@ export {
   type RestoreStep,
 } from './restore-step.ts';
 export { type RowSpan, ScanRowsBuilder, ScanRowsReader } from './scan-rows.ts';
+export { isInSegment, type ScanSegment } from './scan-segment.ts';
 export {
   encodeSnapshotAck,
   encodeSnapshotChunk,

@@ -12,6 +12,10 @@ const COUNT_KEYS_MAX = 1_000_000;
 /** The query of a listing, a count or a deletion, without its consistency. */
 export function rangeQuery(operation: Operation): string[] {
   const { kind, key, endKey = EMPTY_BYTES, limit = 0, reverse, keysOnly, countOnly } = operation;
+  if (operation.segment !== undefined)
+    throw new HoldfastError('HF_UNSUPPORTED', {
+      detail: 'the segment of a scan needs a connection to the nodes',
+    });
   // Each page has its own interval, and a page without rows has no other key to continue from.
   const query = ['key_encoding=base64url', 'with_position'];
   if (key.length > 0) query.push(`start=${base64Url(key)}`);

@@ -1,4 +1,5 @@
 import { TEXT_FUNCTIONS } from '@holdfast/index';
+import { crc32, utf8 } from '@holdfast/io';
 import { ARRAY_FUNCTIONS } from './array-functions.ts';
 import {
   Decimal,
@@ -202,4 +203,5 @@ export const FUNCTIONS: FunctionTable = {
     call: (values) => values.find((value) => !isNull(value)) ?? null,
   },
   TYPE: { usage: 'TYPE(value)', operands: [1, 1], isShallow: true, call: ([value]) => typeName(value) },
+  CRC32: ofText('CRC32(string)', (text) => crc32(utf8(text.toWellFormed()))),
 };

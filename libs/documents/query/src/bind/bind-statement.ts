@@ -22,6 +22,7 @@ import type {
 } from '../language/ast.ts';
 import type { Bindings, NamedField, PinnedBindings } from './bindings.ts';
 import { ExpressionBinder } from './expression-binder.ts';
+import { withRowKeys } from './table-keys.ts';
 
 /** Most rows that `OFFSET` skips. Sums with page sizes stay safe integers. */
 const OFFSET_MAX = 2 ** 40;
@@ -43,7 +44,27 @@ export function bindStatement(
   const statement = new StatementBinder(expressions).statement(block.statement);
   for (const field of query.removed) expressions.bind(field);
   expressions.build.finish();
-  return { statement, fields: expressions.fields.fields, times: [...expressions.fields.times] };
+  return {
+    statement: addRowKeys(statement, bindings),
+    fields: expressions.fields.fields,
+    times: [...expressions.fields.times],
+  };
+}
+
+function addRowKeys(statement: Statement, { types }: Bindings): Statement {
+  if (statement.kind === 'insert' || types === undefined) return statement;
+  if (statement.kind !== 'join') {
+    const key = types.findKey(statement.keyspace);
+    return key && statement.where ? { ...statement, where: withRowKeys(statement.where, key) } : statement;
+  }
+  let { where } = statement;
+  const tables = statement.tables.map((table, position) => {
+    if (table.kind === 'unnest') return table;
+    const key = types.findKey(table.keyspace);
+    where &&= withRowKeys(where, key, position);
+    return { ...table, on: table.on && withRowKeys(table.on, key, position) };
+  });
+  return { ...statement, tables, where };
 }
 
 type Select<E = Expression> = SelectStatement<E> | JoinStatement<E>;

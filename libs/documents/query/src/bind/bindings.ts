@@ -2,6 +2,7 @@ import { type JsonText, type Step, type Value, valueOfJson } from '@holdfast/exp
 import { encodeUtf8 } from '@holdfast/io';
 import { findJsonProblem } from '@holdfast/json';
 import type { ParsedQuery, Subquery } from '../language/ast.ts';
+import type { KeySchema } from '@holdfast/schema';
 
 /** Maximum number of parameters of a statement. */
 export const PARAMETERS_MAX = 1024;
@@ -28,6 +29,8 @@ export interface FieldTypes {
   isTime(field: FieldName): boolean;
   /** Whether the schema lists this member of the document. */
   declares(keyspace: string, member: string): boolean;
+  /** The key attributes of a table of DynamoDB; undefined for another keyspace. */
+  findKey(keyspace: string): KeySchema | undefined;
 }
 
 /** What a statement needs besides its text. */
@@ -48,6 +51,8 @@ export interface PinnedBindings {
   readonly nowMs: number;
   /** The fields that are times, from {@link encodeFieldName}. */
   readonly times: readonly string[];
+  /** The keyspaces that are tables of DynamoDB, if there are any. */
+  readonly tables?: readonly { readonly keyspace: string; readonly key: KeySchema }[] | undefined;
 }
 
 export function encodeFieldName({ keyspace, steps }: FieldName): string {
@@ -55,9 +60,13 @@ export function encodeFieldName({ keyspace, steps }: FieldName): string {
 }
 
 /** The types with which a statement was bound before. */
-export function toPinnedTypes(times: PinnedBindings['times']): FieldTypes {
+export function toPinnedTypes(times: PinnedBindings['times'], tables?: PinnedBindings['tables']): FieldTypes {
   const names = new Set(times);
-  return { isTime: (field) => names.size > 0 && names.has(encodeFieldName(field)), declares: () => false };
+  return {
+    isTime: (field) => names.size > 0 && names.has(encodeFieldName(field)),
+    declares: () => false,
+    findKey: (name) => tables?.find(({ keyspace }) => keyspace === name)?.key,
+  };
 }
 
 /** @param texts JSON @throws QueryRequestError for a parameter that could not be stored */

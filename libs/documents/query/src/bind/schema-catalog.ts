@@ -3,6 +3,7 @@ import { formatPath } from '@holdfast/index';
 import type { Operation } from '@holdfast/transport';
 import { QueryError } from '../language/query-error.ts';
 import type { FieldTypes, NamedField } from './bindings.ts';
+import type { KeySchema } from '@holdfast/schema';
 
 /** What the binder needs of the schema of one keyspace. */
 export interface KeyspaceSchema {
@@ -10,6 +11,8 @@ export interface KeyspaceSchema {
   readonly keyspaceId?: number | undefined;
   /** If it was read from `meta`: the revision of its record, or 0 if there is none. */
   readonly revision?: number | undefined;
+  /** Of a table of DynamoDB: the attributes from which the key of each row follows. */
+  readonly key?: KeySchema | undefined;
   isTime(steps: readonly Step[]): boolean;
   declares(member: string): boolean;
   /** False if every row has been validated, and none can have this field. */
@@ -42,6 +45,7 @@ export function toFieldTypes(schemaOf: SchemaLookup): FieldTypes {
   return {
     isTime: ({ keyspace, steps }) => schemaOf(keyspace).isTime(steps),
     declares: (keyspace, member) => schemaOf(keyspace).declares(member),
+    findKey: (keyspace) => schemaOf(keyspace).key,
   };
 }
 

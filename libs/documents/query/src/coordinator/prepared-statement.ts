@@ -38,7 +38,7 @@ export function toBindings({
   parameters,
   pinned,
 }: Pick<PreparedStatement, 'parameters' | 'pinned'>): Bindings {
-  return { parameters, nowMs: pinned.nowMs, types: toPinnedTypes(pinned.times) };
+  return { parameters, nowMs: pinned.nowMs, types: toPinnedTypes(pinned.times, pinned.tables) };
 }
 
 /** The rights are checked here, so that no error of the binder reveals a schema to others. @throws HoldfastError, QueryError, QueryRequestError */
@@ -80,10 +80,10 @@ export async function parseRequest(
 /** Binds a statement as an earlier request has. @throws QueryError, CostError */
 export async function bindPinned(
   request: ParsedRequest,
-  { nowMs, times }: PinnedBindings,
+  { nowMs, times, tables }: PinnedBindings,
   pacing: Pacing,
 ): Promise<PreparedStatement> {
-  const prepared = { ...request, pinned: { nowMs, times } };
+  const prepared = { ...request, pinned: { nowMs, times, tables } };
   return {
     ...prepared,
     statement: (await bindPaced(request.parsed, toBindings(prepared), pacing)).statement,
@@ -116,7 +116,11 @@ export async function bindCurrent(
         { ...rows, keyspaceId: schemaOf(name).keyspaceId },
       ]),
     );
-    return { ...request, granted, statement, pinned: { nowMs, times } };
+    const tables = parsed.keyspaces.flatMap((keyspace) => {
+      const { key } = schemaOf(keyspace);
+      return key === undefined ? [] : { keyspace, key: key.map(({ name, type }) => ({ name, type })) };
+    });
+    return { ...request, granted, statement, pinned: { nowMs, times, ...(tables.length > 0 && { tables }) } };
   } catch (error) {
     if (isLatest || !(await isSchemaError(error, request, pacing))) throw error;
     return bindCurrent(request, scope, pacing, true);

@@ -71,8 +71,8 @@ export function decodeStatementCursor(request: StatementRequest): StatementCurso
 const PINNED_CHARS_MAX = 64 * 1024;
 
 /** Like a cursor, the text is not signed: a caller could as well write any time and any cast into the statement. */
-export function encodePinned({ nowMs, times }: PinnedBindings): string {
-  return base64Url(utf8(JSON.stringify({ nowMs, times })));
+export function encodePinned({ nowMs, times, tables }: PinnedBindings): string {
+  return base64Url(utf8(JSON.stringify({ nowMs, times, tables })));
 }
 
 /** @throws HoldfastError HF_BAD_REQUEST */
@@ -88,10 +88,26 @@ export function decodePinned(text: string | undefined): PinnedBindings | undefin
   }
 }
 
-function parsePinned({ nowMs, times }: Readonly<Record<string, unknown>>): PinnedBindings {
+function parsePinned({ nowMs, times, tables }: Readonly<Record<string, unknown>>): PinnedBindings {
   if (!isCount(nowMs) || (nowMs as number) > TIME_MS_MAX)
     throw new QueryRequestError('its time is out of range');
-  return { nowMs: nowMs as number, times: parseList(times, QUERY_CHARS_MAX).map(parseText) };
+  return {
+    nowMs: nowMs as number,
+    times: parseList(times, QUERY_CHARS_MAX).map(parseText),
+    ...(tables !== undefined && { tables: parseList(tables, QUERY_CHARS_MAX).map(parseTable) }),
+  };
+}
+
+/** A forged key can only hide rows from its own statement. */
+function parseTable(table: unknown): NonNullable<PinnedBindings['tables']>[number] {
+  const { keyspace, key } = (table ?? {}) as Readonly<Record<string, unknown>>;
+  const attributes = parseList(key, 2).map((attribute) => {
+    const { name, type } = (attribute ?? {}) as Readonly<Record<string, unknown>>;
+    if ((type !== 'S' && type !== 'N' && type !== 'B') || parseText(name).length > 255)
+      throw new QueryRequestError('a key attribute is invalid');
+    return { name: parseText(name), type } as const;
+  });
+  return { keyspace: parseText(keyspace), key: attributes };
 }
 
 /** All pages show the revision of the first one, so a request cannot ask for another. @throws QueryRequestError */

@@ -33,7 +33,7 @@ it('refuses no write while a field is allowed, deployed, backfilled and required
   const rows = client.keyspace('rows');
   let n = 0;
   /** Each instance of the application inserts rows with its fields, and patches an old row, until the step has ended. */
-  const underWrites = async (step: Promise<unknown>, ...instances: readonly object[]): Promise<void> => {
+  const underWrites = async (step: PromiseLike<unknown>, ...instances: readonly object[]): Promise<void> => {
     const state = { isOver: false };
     const write = async (fields: object): Promise<void> => {
       do {
@@ -41,7 +41,7 @@ it('refuses no write while a field is allowed, deployed, backfilled and required
         await rows.update('z', { n });
       } while (!state.isOver);
     };
-    await Promise.all([step.finally(() => (state.isOver = true)), ...instances.map(write)]);
+    await Promise.all([Promise.resolve(step).finally(() => (state.isOver = true)), ...instances.map(write)]);
   };
   await run(world, async () => {
     await createRows(world);

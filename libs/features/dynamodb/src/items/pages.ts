@@ -1,5 +1,6 @@
 /** `Query` and `Scan`. A page ends with the key of an item, so it can be continued at any time and at any gateway. */
-import { crc32, utf8 } from '@holdfast/io';
+import { utf8 } from '@holdfast/io';
+import { isInSegment } from '@holdfast/wire';
 import { z } from 'zod';
 import { invalid, invalidParameter } from '../errors.ts';
 import { Binder } from '../expressions/binder.ts';
@@ -28,7 +29,7 @@ import { hasKey, pickKey } from '../values/item-key.ts';
 import { Capacity, projectToIndex } from './capacity.ts';
 import { readRows, type Row, type Selection } from './row-sources.ts';
 
-/** A page also ends after rows with so many bytes, which includes other segments and attributes that an index lacks. */
+/** A page also ends after rows with so many bytes, which includes attributes that an index lacks. */
 const ROW_BYTES = 8 * PAGE_BYTES_MAX;
 const SEGMENTS = 1_000_000;
 
@@ -67,8 +68,6 @@ interface Reading {
   readonly request: Parameters;
   readonly filter: Condition | undefined;
   readonly paths: readonly Path[] | undefined;
-  /** Default: all rows. */
-  readonly isInSegment?: ((row: Row) => boolean) | undefined;
 }
 
 export async function query(call: Call, json: unknown): Promise<object> {
@@ -130,14 +129,14 @@ export async function scan(call: Call, json: unknown): Promise<object> {
     );
   }
   const reading = readCommon(request, new Binder(request), 'ScanFilter', request.ScanFilter);
-  // Ranges are split while segments are read, so only the key can decide to which one an item belongs.
-  const isInSegment =
-    total === undefined
-      ? undefined
-      : ({ key = '' }: Row) => crc32(utf8(key.split('/', 1)[0])) % total === segment;
-  const rows = (request.Limit ?? Infinity) * (total ?? 1);
-  const selection = { ...(await openSource(call, request)), condition: undefined, isReverse: false, rows };
-  return readPage(call, selection, { ...reading, isInSegment });
+  const selection = {
+    ...(await openSource(call, request)),
+    condition: undefined,
+    isReverse: false,
+    rows: request.Limit ?? Infinity,
+    segment: segment === undefined || total === undefined ? undefined : { index: segment, total },
+  };
+  return readPage(call, selection, reading);
 }
 
 function readCommon(
@@ -231,15 +230,16 @@ class Page {
 
   /** @returns false when the page is full @throws DynamoDbError */
   add(row: Row): boolean {
-    const { table, index } = this.#selection;
-    const { request, isInSegment } = this.#reading;
-    const isWanted = isInSegment?.(row) !== false;
+    const { table, index, segment } = this.#selection;
+    const { request } = this.#reading;
+    const isWanted = segment === undefined || isInSegment(utf8(row.key ?? ''), segment);
     this.#rowBytes += row.value.length + 64;
-    if (!isWanted && this.#rowBytes < ROW_BYTES) return true;
+
     const item = table.toItem(row.key, row.value, row.contentType);
     if (item === undefined || (index !== undefined && !hasKey(index.key, item))) return true;
     if (isWanted) this.#evaluate(item);
     const isFull =
+      row.endsPage === true ||
       this.#scanned === request.Limit ||
       this.#itemBytes >= PAGE_BYTES_MAX ||
       this.#rowBytes >= ROW_BYTES ||

@@ -15,7 +15,7 @@ import {
   utf8,
 } from '@holdfast/io';
 import { HEX_MEMBER, type KeyAttribute } from '@holdfast/schema';
-import { OpKind } from '@holdfast/wire';
+import { type ScanSegment, OpKind } from '@holdfast/wire';
 import type { KeyCondition, KeyTest } from '../expressions/key-condition.ts';
 import { PAGE_BYTES_MAX } from '../limits.ts';
 import type { Call } from '../requests/call.ts';
@@ -23,6 +23,13 @@ import type { IndexDefinition, Table } from '../tables/table.ts';
 import { type Item, toBytes, type Value } from '../values/attribute-value.ts';
 import { formatValue } from '../values/document.ts';
 import { encodeKey, encodePartition, encodeSortKey } from '../values/item-key.ts';
+import {
+  formatSegmentTest,
+  markPageEnd,
+  SEGMENT_BATCHES,
+  SEGMENT_FIRST_ROWS,
+  shareReads,
+} from './segments.ts';
 
 /** Rows of one batch. */
 const BATCH_ROWS = 1000;
@@ -33,6 +40,7 @@ export interface Row {
   readonly value: Uint8Array;
   /** Absent for JSON. */
   readonly contentType?: Uint8Array;
+  readonly endsPage?: true;
 }
 
 export interface Selection {
@@ -45,6 +53,8 @@ export interface Selection {
   readonly isReverse: boolean;
   /** How many rows are probably needed. */
   readonly rows: number;
+  /** Of a parallel scan. A few rows of other segments are returned too, as places at which a page can end. */
+  readonly segment?: ScanSegment | undefined;
 }
 
 /** @throws HoldfastError without the right to read the partition, or for a scan or a global index, the whole table */
@@ -53,7 +63,9 @@ export function readRows(call: Call, selection: Selection): AsyncGenerator<reado
   const partition =
     condition === undefined || index?.isGlobal === true ? undefined : toPartition(table, condition.partition);
   call.rights.permit('read', table.keyspace, partition);
-  return index === undefined ? readTable(call, selection, partition) : readIndex(call, selection, index);
+  const batches =
+    index === undefined ? readTable(call, selection, partition) : readIndex(call, selection, index);
+  return selection.segment === undefined ? batches : markPageEnd(batches);
 }
 
 function toPartition({ key }: Table, value: Value): KeyInterval {
@@ -78,7 +90,7 @@ async function* readTable(
     else start = maxKey(start, keySuccessor(key));
   }
   for (
-    let limit = Math.min(selection.rows, BATCH_ROWS);
+    let batch = 0, limit = Math.min(selection.rows, BATCH_ROWS);
     end.length === 0 || compareBytes(start, end) < 0;
     limit = Math.min(2 * limit, BATCH_ROWS)
   ) {
@@ -90,6 +102,8 @@ async function* readTable(
       reverse: isReverse,
       limit,
       limitBytes: PAGE_BYTES_MAX,
+      // A page that has not ended by now needs the key of any row.
+      ...(selection.segment && (batch++ < SEGMENT_BATCHES ? { segment: selection.segment } : { limit: 1 })),
     });
     const rows: Row[] = [];
     for (const row = page.rows(); row.next();)
@@ -148,13 +162,15 @@ async function* readIndex(
     ];
     tests.push(`(${order.join(', ')}) ${isReverse ? '<' : '>'} (${values.map(bind).join(', ')})`);
   }
+  if (selection.segment !== undefined) tests.push(formatSegmentTest(`${from}._key`, selection.segment));
   const sorting = order.map((field) => (isReverse ? `${field} DESC` : field)).join(', ');
   const text = `SELECT ${from}._key, ${from}._value FROM ${from} WHERE ${tests.join(' AND ')} ORDER BY ${sorting}`;
   const permit = () => ({ keyspace: table.keyspace.id, keys: undefined });
   const statement = { parameters, permit, tenant: call.rights.tenant.id };
   // Without a LIMIT, the planner would choose the cheapest way to all rows instead of that to the first ones.
   let revision: number | undefined;
-  for (let offset = 0, limit = Math.min(selection.rows, BATCH_ROWS); ; limit *= 4) {
+  const firstRows = selection.segment === undefined ? BATCH_ROWS : SEGMENT_FIRST_ROWS;
+  for (let offset = 0, limit = Math.min(selection.rows, firstRows); ; limit *= 4) {
     const [end, limited] = [
       offset + limit,
       { ...statement, text: `${text} LIMIT ${limit} OFFSET ${offset}`, revision },
@@ -164,7 +180,7 @@ async function* readIndex(
       const page = await call.retrying(() =>
         call.cluster.statements.page({ ...limited, cursor, ...call.remaining }),
       );
-      call.rights.spend({ rows: page.reads ?? page.rows.length });
+      call.rights.spend({ rows: shareReads(page.reads ?? page.rows.length, selection.segment) });
       yield page.rows.map(splitRow);
       ({ cursor, revision } = page);
       offset += page.rows.length;

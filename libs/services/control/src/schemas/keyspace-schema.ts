@@ -25,6 +25,7 @@ export function toKeyspaceSchema(definition: SchemaDefinition | undefined, isVal
     };
   return {
     ...NO_SCHEMA,
+    key: definition.key,
     ...(isValid && {
       allows: cached('allows', (steps: readonly Step[]) => schema.findTypes(toPath(steps)) !== 0),
     }),

@@ -1,6 +1,6 @@
 import { compareBytes, type KeyInterval, keySuccessor, maxKey, minKey } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
-import { AnswerFlag, COUNT_ROWS_MAX, type ScanRowsBuilder } from '@holdfast/wire';
+import { isInSegment, AnswerFlag, COUNT_ROWS_MAX, type ScanRowsBuilder } from '@holdfast/wire';
 import type { RangeDescriptor } from '../../range/state/descriptor.ts';
 import {
   isMarkedPlainJson,
@@ -16,6 +16,8 @@ import type { DueVersion } from './expired-values.ts';
 import type { ReadView } from './read-view.ts';
 
 const NO_BYTES = new Uint8Array(0);
+/** A response ends after it has passed over so many bytes of the rows of other segments. */
+const SKIPPED_BYTES = 8 * 1024 * 1024;
 
 /** Limits of one response, which apply in addition to those of the request. */
 export interface PageLimits {
@@ -67,6 +69,8 @@ export async function scanRange(
   const countMax = Math.min(reader.limit(op) === 0 ? COUNT_ROWS_MAX : reader.limit(op), COUNT_ROWS_MAX);
 
   let isSettled = false;
+  const segment = reader.segment(op);
+  let skippedBytes = 0;
   let count = 0;
   let resumeKey: Uint8Array | undefined;
   let isExhausted = false;
@@ -84,6 +88,14 @@ export async function scanRange(
       // An unnecessary await would cost a turn of the microtask queue per row.
       if (!(typeof more === 'boolean' ? more : await more)) break;
       const { entry } = cursor;
+      if (segment !== undefined) {
+        const { key } = cursor;
+        if (!isInSegment(decodeUserKey(key), segment)) {
+          if (skippedBytes >= SKIPPED_BYTES) resumeKey = toResumeKey(key, reverse);
+          skippedBytes += key.length + entry.valueEnd - entry.valueStart;
+          continue;
+        }
+      }
       const expiresAtMs = readExpiry(entry.value, entry.valueStart);
       if (expiresAtMs !== 0 && expiresAtMs <= nowMs) {
         if (isSettled) continue;

@@ -173,6 +173,7 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
     TEXTS,
     "a || b; LOWER(a); CASEFOLD(a); TRIM(a); LENGTH(a); SUBSTRING(a, 7); SUBSTRING(a, 0, 3); REPLACE(a, b, '-'); SPLIT_PART(a, b, 2); SPLIT_PART(a, b, -1)",
   ),
+  checksums: evaluate(TEXTS, 'CRC32(a)'),
   patterns: evaluate(
     TEXTS,
     "a LIKE b; a LIKE '%ab%'; a ILIKE '%ab%'; a LIKE '%ß_x'; a LIKE '%!%_' ESCAPE '!'",

@@ -151,6 +151,7 @@ const OPERATIONS: Readonly<Record<OpKind, Rule>> = {
     limitBytes: number,
     reverse: boolean,
     keysOnly: boolean,
+    segment: object({ index: number, total: number }, 'index', 'total'),
     countOnly: boolean,
     pinned: boolean,
     isOfIndex: boolean,

@@ -10,6 +10,7 @@ import {
   type WriteMeter,
 } from '@holdfast/transport';
 import {
+  type ScanSegment,
   Condition,
   Consistency,
   isWrite,
@@ -88,6 +89,7 @@ export class PendingOp
   limitBytes = 0;
   reverse = false;
   keysOnly = false;
+  segment: ScanSegment | undefined = undefined;
   countOnly = false;
   includesExpired = false;
   pinned = false;
@@ -234,6 +236,7 @@ export class PendingOp
     this.limitBytes = operation.limitBytes ?? 0;
     this.reverse = operation.reverse ?? false;
     this.keysOnly = operation.keysOnly ?? false;
+    this.segment = operation.segment;
     this.countOnly = operation.countOnly ?? false;
     this.includesExpired = operation.includesExpired ?? false;
     this.pinned = operation.pinned ?? false;

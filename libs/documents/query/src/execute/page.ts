@@ -6,6 +6,8 @@ import {
   type Expression,
   FieldList,
   findCollation,
+  findExpression,
+  listConjuncts,
   listOperands,
   type OrderItem,
   RowView,
@@ -122,6 +124,7 @@ export class SelectRunner {
   readonly #fields = new FieldList();
   readonly #view: RowView;
   readonly #where: Test;
+  readonly #keyTests: readonly Test[];
   readonly #orderKeys: OrderKeys;
   readonly #columns: readonly (readonly [name: string, write: Write])[];
   readonly #grouper: RowGrouper | undefined;
@@ -148,6 +151,10 @@ export class SelectRunner {
     this.#rowSteps =
       OPERATOR_STEPS * countOperators(plan.where === undefined ? outputs : [plan.where, ...outputs]);
     this.#where = plan.where === undefined ? () => true : compiler.test(plan.where);
+    // Nothing may be evaluated for a key that the caller cannot see.
+    this.#keyTests = listConjuncts(keys === undefined ? plan.where : undefined)
+      .filter(isFunctionOfKey)
+      .map((one) => compiler.test(one));
     const sides = listAlternatives(plan.where).flat();
     this.#sides = new Map(sides.map((side) => [side, compiler.test(side)]));
     this.#orderKeys = new OrderKeys(compiler, isRows ? plan.orderBy : []);
@@ -193,7 +200,7 @@ export class SelectRunner {
       this.#view,
       budget,
       (side) => this.#sides.get(side) as Test,
-      { rawFilter, recorder: request.recorder, onlyCounts },
+      { rawFilter, recorder: request.recorder, onlyCounts, keyTests: this.#keyTests },
     );
     const isByKey = isInKeyOrder(this.#plan);
     const hidden = new Set(request.hidden?.map((key) => keyText(key)));
@@ -447,4 +454,14 @@ function adviceFor({ orderBy }: RowsPlan): string {
   return fields.includes(undefined)
     ? 'sort by fields that have an index'
     : `make an index on ${fields.join(', ')}`;
+}
+
+/** Whether a condition calls a function and needs nothing of a row but its key. The planner handles plain comparisons of keys. */
+function isFunctionOfKey(condition: Expression): boolean {
+  const needsRow = (part: Expression): boolean =>
+    part.kind === 'path' || part.kind === 'variable' || (part.kind === 'column' && part.name !== '_key');
+  return (
+    findExpression(condition, needsRow) === undefined &&
+    findExpression(condition, ({ kind }) => kind === 'call') !== undefined
+  );
 }

@@ -108,6 +108,7 @@ export class RowReader {
   readonly #budget: ReadBudget;
   readonly #getTest: (condition: Expression) => Test;
   readonly #rawFilter: RawFilter | undefined;
+  readonly #keyTests: readonly Test[];
   readonly #recorder: SpanRecorder | undefined;
   /** Rows can be tallied instead of visited. */
   readonly #onlyCounts: boolean;
@@ -126,13 +127,17 @@ export class RowReader {
       rawFilter,
       recorder,
       onlyCounts = false,
+      keyTests = [],
     }: {
       readonly onlyCounts?: boolean;
+      /** Parts of the condition that are tested on an entry of an index, before its row is read. */
+      readonly keyTests?: readonly Test[];
       readonly rawFilter?: RawFilter | undefined;
       readonly recorder?: SpanRecorder | undefined;
     } = {},
   ) {
     this.#recorder = recorder;
+    this.#keyTests = keyTests;
     this.#onlyCounts = onlyCounts;
     this.#source = source;
     this.#fields = fields;
@@ -179,6 +184,13 @@ export class RowReader {
       this.#budget.steps += steps;
       this.#source.charge?.(steps);
     }
+  }
+
+  #passesKeyTests(key: Uint8Array): boolean {
+    if (this.#keyTests.length === 0) return true;
+    this.#view.loadFields(key, []);
+    const visit: Visit = () => (this.#keyTests.every((test) => test(this.#view) === true) ? 'next' : 'end');
+    return this.#process(undefined, visit) === 'next';
   }
 
   #pausesAfter(then: ReturnType<Visit>): boolean {
@@ -403,7 +415,7 @@ export class RowReader {
             if (covering && cursor.value[0] === EntryValue.complete) {
               this.#view.loadFields(rowKey, reader.texts(cursor.value));
               then = this.#process(undefined, visit);
-            } else {
+            } else if (this.#passesKeyTests(rowKey)) {
               // The bytes of the cursor are valid only until the next await.
               key = key.slice();
               const found = this.#source.row(rowKey.slice());

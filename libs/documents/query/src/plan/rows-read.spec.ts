@@ -106,3 +106,16 @@ it.each([
   });
   expect(Math.max(work.entries, work.rows)).toBe(reads);
 });
+
+it('tests a function of the key before it reads the row of an entry', async () => {
+  const { plan } = planText('SELECT * FROM u WHERE id < 100 AND LENGTH(_key) = 2 ORDER BY id', []);
+  const request = {
+    after: undefined,
+    resume: undefined,
+    rowsMax: 100,
+    readsMax: Infinity,
+    readBytesMax: Infinity,
+  };
+  const { work, rows } = await new SelectRunner(plan).run(source, source.environment, request);
+  expect([work.entries, work.rows, rows.length]).toEqual([100, 10, 10]);
+});

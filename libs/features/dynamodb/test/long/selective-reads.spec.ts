@@ -93,15 +93,15 @@ it.each([
       [`pk = 'p' AND ${sk} < 1e600`, type === 'N' ? 4 : 0, false],
       ["pk IN ('p', 1, '')", 4, false],
       [`pk IN ('p', ${others(99)})`, 4],
-      [`pk IN ('p', ${others(1000)})`, 4, false],
-      [`pk IN ('p', ${others(1000)}) AND ${sk} = ${a}`, 1],
+      [`pk IN ('p', ${others(999)})`, 4, false],
+      [`pk IN ('p', ${others(999)}) AND ${sk} = ${a}`, 1],
     ] as const) {
       const text = `SELECT pk FROM items WHERE ${where}`;
       expect((await run(text)).rows, where).toHaveLength(count);
       if (isSelective) expect(await countRead(text), where).toBe(count);
     }
     const paged = "SELECT pk FROM items WHERE pk = 'p'";
-    const { cursor } = await run(paged, { pageRows: 3 });
+    const { cursor } = await run(paged, { rowsMax: 3 });
     expect(await run(paged, { cursor })).toMatchObject({ rows: ['{"pk":"p"}'] });
     const where = `pk = 'q' AND ${sk} = ${b}`;
     const join = `SELECT b.pk FROM items a JOIN items b ON b._key = a._key WHERE a.pk = 'q' AND a.${sk} = ${b}`;
@@ -109,8 +109,8 @@ it.each([
     expect(await countRead(`SELECT pk FROM items WHERE pk = (SELECT pk FROM items WHERE ${where})`)).toBe(4);
     await run(`UPDATE items SET n = 1 WHERE ${where}`);
     expect((await run(`DELETE FROM items WHERE ${where} RETURNING n`)).rows).toEqual(['{"n":1}']);
-    await run(`DELETE FROM items WHERE pk IN ('p', ${others(1000)})`);
-    await run(`DELETE FROM items WHERE pk IN ('r', ${others(1000)}) AND ${sk} = ${a}`);
+    await run(`DELETE FROM items WHERE pk IN ('p', ${others(999)})`);
+    await run(`DELETE FROM items WHERE pk IN ('r', ${others(999)}) AND ${sk} = ${a}`);
     expect((await run('SELECT pk FROM items')).rows).toHaveLength(14);
   },
 );

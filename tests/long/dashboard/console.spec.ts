@@ -376,6 +376,8 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await api('PUT', 'keyspaces/default/schedules/yearly/report', definition);
     await tab.row('yearly/report', 'Asia/Tokyo').waitFor();
     await tab.expectAccessible();
+    await tab.press('Pause the schedule yearly/report');
+    await tab.row('yearly/report', 'Paused').waitFor();
     await tab.press('Delete the schedule yearly/report');
     await tab.confirm('Delete the schedule yearly/report?', 'Delete');
     await tab.seen('This keyspace has no schedule.');

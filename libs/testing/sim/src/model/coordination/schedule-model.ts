@@ -65,7 +65,8 @@ export class ScheduleModel {
     const { schedules } = open(session);
     const name = `single/${knowledge.nextId()}`;
     const work = async (): Promise<void> => {
-      await schedules.put(name, { ...DEFINITION, queue: name, overlap: 'skip' }, call);
+      const put = schedules.put(name, { ...DEFINITION, queue: name, overlap: 'skip' }, call);
+      if ((await send(session, 'put schedule', put, REPLACED)) instanceof HoldfastError) return;
       const paused = await schedules.pause(name, call);
       await clock.sleep(PERIOD_MS);
       if ((await schedules.get(name, call))?.lastAtMs !== paused.lastAtMs)
@@ -75,6 +76,7 @@ export class ScheduleModel {
       await clock.sleep(PERIOD_MS);
       await schedules.delete(name, call);
       const { waiting } = await client.keyspace(SCHEDULED_KEYSPACE).queue(name).stats(call);
+      session.recorder.coverage.hit('schedule paused, resumed and run');
       if (waiting > 1)
         throw violation('schedule-duplicate', 'A schedule that skips has two unfinished messages.', { name });
     };

@@ -5,7 +5,7 @@ import { InputError, type Unreadable } from './input.ts';
 import type { JsonRecord } from './json-records.ts';
 import { type CsvRecord, parseCsv } from './parse-csv.ts';
 import type { CsvDialect } from './csv-dialect.ts';
-import { SeparatorInference, toDecimalPoint } from './decimal-comma.ts';
+import { type DecimalSeparator, SeparatorInference, toDecimalPoint } from './decimal-comma.ts';
 
 export interface CsvOptions extends CsvDialect {
   /** The decimal separator of all numbers. Default: a point, except in columns that clearly have a comma. */
@@ -26,7 +26,8 @@ export interface InferredColumn {
   readonly name: string;
   /** Those that all its cells have; the preferred one is first. */
   readonly types: readonly ColumnType[];
-  readonly hasDecimalComma?: true;
+  /** Absent for a point. */
+  readonly decimal?: DecimalSeparator;
 }
 
 export interface Column extends Omit<InferredColumn, 'types'> {
@@ -67,10 +68,10 @@ export async function inferColumns(
       }
     }
   }
-  const isCommaFile = separators.some(({ showsComma }) => showsComma);
+  const evidence = SeparatorInference.combine(separators);
   return (names ?? []).map((name, i) => ({
     name,
-    ...separators[i].decide(inferences[i].types, options.decimal, isCommaFile),
+    ...separators[i].decide(inferences[i].types, options.decimal, evidence),
   }));
 }
 
@@ -86,13 +87,18 @@ export async function* readCsvRecords(
     if (cells.length !== columns.length)
       return { line, reason: `it has ${cells.length} fields, and the header has ${columns.length}` };
     const members: string[] = [];
-    for (const [i, { name, type, keepsNull, hasDecimalComma }] of columns.entries()) {
+    for (const [i, { name, type, keepsNull, decimal }] of columns.entries()) {
       // A spreadsheet exports columns that have neither a name nor values, and pandas writes its index without a name.
       if (name === '' && cells[i].text === '' && (!cells[i].isQuoted || i !== firstUnnamed)) continue;
       if (name === '' && i !== firstUnnamed)
         return { line, reason: `its field ${i + 1} has no name in the header` };
       const isMissing = isNull(cells[i], options);
-      const text = type === 'number' && hasDecimalComma ? toDecimalPoint(cells[i].text) : cells[i].text;
+      if (type === 'number' && decimal === 'unknown' && !isMissing && cells[i].text.includes('.'))
+        return {
+          line,
+          reason: `the point in its field ${JSON.stringify(name)} could separate thousands: choose with --decimal`,
+        };
+      const text = type === 'number' && decimal === ',' ? toDecimalPoint(cells[i].text) : cells[i].text;
       const json = isMissing ? 'null' : text === undefined ? undefined : convertCell(type, text);
       if (json === undefined)
         return { line, reason: `its field ${JSON.stringify(name)} is not of the type ${type}` };
@@ -143,9 +149,11 @@ export function chooseColumn({ types: inferred, ...column }: InferredColumn, opt
   const keepsNull = allowed === ALL_TYPES ? nullMarker !== undefined : (allowed & JsonType.null) !== 0;
   const chosen = types?.get(name) ?? (strings === true ? 'string' : undefined);
   if (chosen !== undefined) return { ...column, type: chosen, source: 'option', keepsNull };
-  // A key is a string or a number.
+  // A key is a string or a number, and keeps its spelling unless the user has chosen a separator.
+  const isRespelled = column.decimal === ',' && options.decimal === undefined;
   const usable = inferred.filter(
-    (type) => !key.includes(name) || ['number', 'timestamp', 'string'].includes(type),
+    (type) =>
+      !key.includes(name) || (type === 'number' ? !isRespelled : ['timestamp', 'string'].includes(type)),
   );
   const fitting =
     schema === undefined || allowed === ALL_TYPES

@@ -2,6 +2,8 @@ import type { Cell, ColumnType } from './column-types.ts';
 
 const COMMA_NUMBER =
   /^-?(?:0|[1-9]\d*|[1-9]\d{0,2}(?:[. \u00a0\u202f]\d{3})+)(?:,\d+)?(?:[eE][+-]?\d{1,14})?$/;
+const POINT_NUMBER = /^-?\d+\.\d+$/;
+const UNIT = /^\p{Sc}\s?|\s?[%\p{Sc}]$/u;
 /** Its separator could be for decimals or for thousands. */
 const AMBIGUOUS = /^-?[1-9]\d{0,2}[.,]\d{3}$/;
 
@@ -11,39 +13,57 @@ export function toDecimalPoint(text: string): string | undefined {
   return digits.includes('.') ? undefined : digits.replace(',', '.');
 }
 
+/** How the numbers of a column are read. With `unknown`, `1.234` could be either number, and is not read as one. */
+export type DecimalSeparator = ',' | 'unknown';
+
 /** What the cells of a column reveal about its decimal separator. */
 export class SeparatorInference {
   #fitsComma = true;
   #hasClearComma = false;
-  #hasPoint = false;
+  #hasClearPoint = false;
+  #hasAmbiguousPoint = false;
+  /** Spreadsheets use semicolons where the comma is the decimal separator. */
+  #hasSemicolons = false;
+
+  /** What all columns of a file reveal together. */
+  static combine(columns: readonly SeparatorInference[]): FileEvidence {
+    return {
+      hasComma: columns.some((column) => column.#hasClearComma),
+      hasPoint: columns.some((column) => column.#hasClearPoint),
+    };
+  }
 
   /** @param cell not null */
   add({ text, isQuoted }: Cell, delimiter: string): void {
     this.#fitsComma &&= COMMA_NUMBER.test(text) && (!isQuoted || text.includes(delimiter));
-    if (!this.#fitsComma) return;
-    this.#hasClearComma ||= delimiter !== ',' && text.includes(',') && !AMBIGUOUS.test(text);
-    this.#hasPoint ||= text.includes('.');
+    if (delimiter === ',') return;
+    this.#hasSemicolons = delimiter === ';';
+    const number = text.replace(UNIT, '');
+    if (AMBIGUOUS.test(number)) this.#hasAmbiguousPoint ||= number.includes('.');
+    else if (POINT_NUMBER.test(number)) this.#hasClearPoint = true;
+    else this.#hasClearComma ||= number.includes(',') && COMMA_NUMBER.test(number);
   }
 
-  /** All cells are numbers, and one can only have a decimal comma. */
-  get showsComma(): boolean {
-    return this.#fitsComma && this.#hasClearComma;
-  }
-
-  /**
-   * @param types those of the column with a decimal point
-   * @param isInCommaFile another column shows a decimal comma, so `1.234` could be either number, and stays text
-   */
+  /** @param types those of the column with a decimal point */
   decide(
     types: readonly ColumnType[],
     given: '.' | ',' | undefined,
-    isInCommaFile: boolean,
-  ): { readonly types: readonly ColumnType[]; readonly hasDecimalComma?: true } {
+    { hasComma, hasPoint }: FileEvidence,
+  ): { readonly types: readonly ColumnType[]; readonly decimal?: DecimalSeparator } {
+    if (given === '.') return { types };
     const others = types.filter((type) => type !== 'number');
-    if (given === ',' || (given === undefined && this.showsComma))
-      return { types: this.#fitsComma ? ['number', ...others] : others, hasDecimalComma: true };
-    return {
-      types: given === undefined && isInCommaFile && this.#fitsComma && this.#hasPoint ? others : types,
-    };
+    // Beside decimal points, `1,2` is more likely a list.
+    if (given === ',' || (this.#hasClearComma && !hasPoint))
+      return { types: this.#fitsComma ? ['number', ...others] : others, decimal: ',' };
+    const mayGroupDigits = hasComma || (this.#hasSemicolons && !hasPoint);
+    return mayGroupDigits && this.#hasAmbiguousPoint && !this.#hasClearPoint
+      ? { types: others, decimal: 'unknown' }
+      : { types };
   }
+}
+
+/** Whether any cell of a file can only have a decimal comma, or only a decimal point. */
+interface FileEvidence {
+  readonly hasComma: boolean;
+  readonly hasPoint: boolean;
 }

@@ -80,10 +80,7 @@ export async function listStoppedSchedules(client: DirectClient): Promise<readon
   return items;
 }
 
-function formatSchedule(
-  keyspace: string,
-  schedule: ScheduleInfo & { readonly overlap?: string | undefined },
-): string {
+function formatSchedule(keyspace: string, schedule: ScheduleInfo): string {
   const { name, body, cron, timeZone, queue, priority, group, maxAttempts, backoffMs, catchUpMs } = schedule;
   return formatCommand('holdfast schedule set', [name, body], {
     keyspace,

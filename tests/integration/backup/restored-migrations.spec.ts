@@ -133,6 +133,43 @@ it(
   }),
 );
 
+it.each([
+  ['cluster', true],
+  ['cluster', false],
+  ['keyspaces', true],
+  ['keyspaces', false],
+])(
+  'applies nothing twice to a state that is later than the restored %s (migrated since: %s)',
+  FULL_SCALE_ONLY,
+  async (restored, isMigrated) => {
+    const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
+    const original = new World(1, objects);
+    const added = { '2.sql': increment('a') };
+    const backUpTwice = async (): Promise<readonly string[]> => {
+      await original.client.ready();
+      await original.migrate();
+      const first = await original.backUp();
+      await original.migrate(added);
+      return [first, await original.backUp()];
+    };
+    const [before, after] = await original.settle(backUpTwice(), 3_600_000);
+    const world = restored === 'cluster' ? new World(2, objects) : original;
+    const recover = async (): Promise<void> => {
+      await world.client.ready();
+      await sleep(world.backups.clock, 60_000);
+      if (restored === 'cluster') await restoreBackup(world.backups, { backup: before });
+      else for (const keyspace of ['a', 'history']) await world.restore(keyspace, { backup: before });
+      if (isMigrated) expect(await world.migrate(added)).toBe(1);
+      expect(await world.restore('a', { backup: after })).toContain('--mark-applied 1');
+      await expect(world.migrate(added, { markApplied: [1] })).rejects.toMatchObject(INCONSISTENT);
+      await world.migrate({}, { markApplied: [1, 2] });
+      expect(await world.counters()).toEqual([1, 0]);
+      expect([await world.migrate({ '3.sql': increment('a') }), await world.migrate()]).toEqual([1, 0]);
+    };
+    await world.settle(recover(), 3_600_000);
+  },
+);
+
 it(
   'reports a rollback to the middle of a statement',
   FULL_SCALE_ONLY,

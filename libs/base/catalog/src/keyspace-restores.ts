@@ -6,6 +6,8 @@ export interface KeyspaceRestore {
   readonly until: number;
   /** True: it has undone all of them, including settings, indexes and the schema. False: only those of some rows. */
   readonly whole: boolean;
+  /** The state is from another cluster, and not from the past of this one. */
+  readonly foreign?: boolean | undefined;
 }
 
 /** A keyspace remembers so many whole restores, and as many others. */

@@ -34,6 +34,7 @@ import type { Attention } from './restore/attention.ts';
 import { finishCluster, finishKeyspace } from './restore/list-attention.ts';
 import { planContinuation } from './cluster/feed-continuation.ts';
 import { listEndedWithKeyspace } from './restore/lost-secrets.ts';
+import { isForeignState } from './cluster/identity.ts';
 
 /** From this difference between the clocks of the cluster and of this machine, a named moment gets a warning. Milliseconds. */
 const CLOCKS_APART_MS = 5000;
@@ -194,6 +195,8 @@ class RestoreRun {
   readonly #from: RestoreCheckpoint | undefined;
   readonly #id: string;
   #targetId: number | undefined;
+  /** See `KeyspaceRestore.foreign`. */
+  #isForeign = false;
   attention: readonly Attention[] = [];
   /** Including the rows that an interrupted attempt has written, if they are kept. */
   rows: number;
@@ -294,6 +297,7 @@ class RestoreRun {
       const detail = `${to} has been replaced since the interrupted attempt, which may have taken effect: begin a new restore if you still want it`;
       throw new HoldfastError('HF_CONFLICT', { detail, outcome: 'unknown', retryable: false });
     }
+    this.#isForeign = await isForeignState(world, this.#chain[0].identity, this.#revision, signal);
     const records =
       target?.replication === 'raft'
         ? await retrying(world, signal, () => inspectRecords(world.client, to))
@@ -424,6 +428,7 @@ class RestoreRun {
       after: keyspace.name === target.name ? revision : 0,
       until: written || revisionAt(clock.wallMs()),
       whole: false,
+      ...(this.#isForeign && { foreign: true }),
     };
     await retrying(this.#world, this.#options.signal, (options) =>
       client.keyspaceAdmin.changeRestores(target, (earlier) => addRestore(earlier, restore), options),
@@ -491,6 +496,7 @@ class RestoreRun {
           after: source.name === name ? this.#revision : 0,
           until: staging.revision,
           whole: kept === undefined && source.name === name && selection.prefix.length === 0,
+          ...(this.#isForeign && { foreign: true }),
         };
         await keyspaces.changeRestores(staging, () => addRestore((kept ?? source).restores ?? [], restore), {
           signal,

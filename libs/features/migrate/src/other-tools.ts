@@ -3,13 +3,14 @@ import { badRequest } from '@holdfast/wire';
 
 /** Of dbmate, goose, sql-migrate, node-pg-migrate, the npm package sqlite, and Play. They are matched against the text of a comment. */
 const UP =
-  /^(?:migrate:\s*up(?:\s+transaction:false)?|\+\s*goose\s+up|\+\s*migrate\s+up(?:\s+notransaction)?|up\s+migration\b.*|up:?|!ups)$/i;
+  /^(?:migrate:\s*up(?:\s+transaction:false)?|\+\s*goose\s+up|\+\s*migrate\s+up(?:\s+notransaction)?|up\s+migration:?|up:?|!ups)$/i;
 /** Also of tern and MyBatis, which have no marker for the beginning. */
 const DOWN =
-  /^(?:(?:migrate:\s*|\+\s*(?:goose|migrate)\s+)down\b|down\s+migration\b|!downs$|create above \/ drop below|\/\/\s*@undo\b)/i;
-/** Headings that people write by hand. They are ambiguous, except for `Down` after a marker of {@link UP}. */
-const DOWN_HEADING =
-  /^[@+]?(?:migrat(?:e|ion)\W+)?(?:down|downgrade|undo|revert|roll\s?back)(?:\s+(?:migration|script|section|sql))?(?:\s*\(.*\))?:?$/i;
+  /^(?:(?:migrate:\s*|\+\s*(?:goose|migrate)\s+)down\b|down\s+migration:?$|!downs$|create above \/ drop below|\/\/\s*@undo\b)/i;
+/** The words by which other tools, and people, head a section that undoes a migration. */
+const DOWN_WORD = /^(?:downs?|downgrade|undo|revert|rollback)$/;
+/** A longer comment is prose, unless it begins with such a word. */
+const HEADING_WORDS_MAX = 3;
 /** Directives that ask for what happens anyway. */
 const WITHOUT_EFFECT =
   /^(?:\+\s*(?:goose|migrate)\s+(?:statement(?:begin|end)|no transaction|envsub off)$|atlas:(?:nolint|txmode none))/i;
@@ -87,10 +88,15 @@ export function removeDownSections(file: string, source: string): string {
         throw refuse(piece.index, 'statements come before this marker: move them below it');
       [hasUp, headingAt] = [true, undefined];
     } else if (DOWN.test(marker) || (hasUp && /^down:?$/i.test(marker) && !isRemark())) {
+      if (piece.at(2) !== undefined) {
+        // The marker may have been commented out together with its section.
+        headingAt = piece.index;
+        continue;
+      }
       const end = findUpMarker(source, pieces.lastIndex);
       kept += `${source.slice(keptUntil, piece.index)};${source.slice(piece.index, end).replaceAll(/[^\n]/g, '')}`;
       pieces.lastIndex = keptUntil = end;
-    } else if (DOWN_HEADING.test(marker) && !isRemark()) {
+    } else if (isDownHeading(marker) && !isRemark()) {
       headingAt = piece.index;
     } else if (UNSUPPORTED.test(marker) && !WITHOUT_EFFECT.test(marker)) {
       throw refuse(
@@ -107,6 +113,17 @@ function findUpMarker(source: string, from: number): number {
   for (const line of source.slice(from).matchAll(COMMENT_LINE))
     if (UP.test(toMarker(line[1]))) return from + line.index;
   return source.length;
+}
+
+/** Whether a comment that is no known marker could still begin such a section. */
+function isDownHeading(marker: string): boolean {
+  const words: readonly string[] =
+    marker
+      .toLowerCase()
+      .replace(/roll\s+back/, 'rollback')
+      .replace(/\(.*\)/, '')
+      .match(/[a-z]+/g) ?? [];
+  return (words.length > HEADING_WORDS_MAX ? words.slice(0, 1) : words).some((word) => DOWN_WORD.test(word));
 }
 
 function toMarker(comment: string): string {

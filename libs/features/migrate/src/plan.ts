@@ -38,7 +38,7 @@ export function listUndone(assessments: readonly Assessment[]): ReadonlySet<numb
  */
 export function planRuns(
   migrations: readonly Migration[],
-  { assessments, revisions, restoredAt }: History,
+  { assessments, revisions, restoredAt, undecided }: History,
   { acceptsEdit = false, ifReplaced, reapply = [], markApplied = [] }: Decisions,
   now: string,
 ): readonly PlannedRun[] {
@@ -62,6 +62,19 @@ export function planRuns(
     if (isIntact && !pending.includes(migration)) return [];
     if (markApplied.includes(version))
       return { ...run, record: { ...toMarked(migration, found, now), accepted: restoredAt }, isMarked: true };
+    const doubtful = migration.steps.find(
+      ({ action }) => action.kind === 'change' && undecided.has(action.keyspace),
+    );
+    if (found === undefined && doubtful !== undefined) {
+      if (reapply.includes(version))
+        return {
+          ...run,
+          record: { version, file, started_at: now, done: [], effects: [], accepted: restoredAt },
+        };
+      throw undecidedError(
+        `${file}: ${doubtful.action.keyspace} was restored to a state that the records do not cover, and may have this change already. Run it with --reapply ${version}, or record it as applied with --mark-applied ${version}`,
+      );
+    }
     if (isIntact) return run;
     if (found.impact === 'undone' || reapply.includes(version))
       return { ...run, record: { ...rewind(found), file } };
@@ -78,12 +91,14 @@ export function planRuns(
       found.impact === 'split'
         ? 'has undone only these statements'
         : 'may have undone these statements, which are not known to be safe to repeat';
-    throw new HoldfastError('HF_CONFLICT', {
-      detail: `${file}: a restore ${verb}: ${places}. Run them again with --reapply ${version}, or ${alternative}`,
-      outcome: 'not_applied',
-      retryable: false,
-    });
+    throw undecidedError(
+      `${file}: a restore ${verb}: ${places}. Run them again with --reapply ${version}, or ${alternative}`,
+    );
   });
+}
+
+function undecidedError(detail: string): HoldfastError {
+  return new HoldfastError('HF_CONFLICT', { detail, outcome: 'not_applied', retryable: false });
 }
 
 export function toEffect({ action }: Step): Effect {

@@ -26,16 +26,46 @@ export function stamp(record: MigrationRecord, revision: number, earliest = revi
   return { ...record, effects };
 }
 
-/** @param records with all revisions filled in @param restores by the names of the keyspaces */
+/**
+ * The keyspaces that were restored to a state about which the records say nothing: one of another cluster, or from a time that the
+ * records have lost in a rollback of their own. Any migration may or may not have been applied to such a state.
+ *
+ * @param own the name of the keyspace of the records
+ * @returns for each, the revision of the last such restore
+ */
+export function findUnrecordedStates(
+  restores: ReadonlyMap<string, Restores>,
+  own: string,
+): ReadonlyMap<string, number> {
+  const ofRecords = restores.get(own) ?? [];
+  const isUnrecorded = ({ after, foreign }: Restores[number]): boolean =>
+    foreign === true
+      ? !ofRecords.some((one) => one.foreign === true && after <= one.after)
+      : ofRecords.some((one) => one.whole && one.after < after && after <= one.until);
+  return new Map(
+    [...restores].flatMap(([name, all]) =>
+      all.filter(isUnrecorded).map(({ until }) => [name, until] as const),
+    ),
+  );
+}
+
+/**
+ * @param records with all revisions filled in
+ * @param restores by the names of the keyspaces
+ * @param unrecorded see {@link findUnrecordedStates}
+ */
 export function assess(
   records: readonly MigrationRecord[],
   restores: ReadonlyMap<string, Restores>,
+  unrecorded: ReadonlyMap<string, number>,
 ): readonly Assessment[] {
   const judgeIn = ({ accepted = 0 }: MigrationRecord, effect: Effect) =>
-    judge(
-      effect,
-      (restores.get(effect.keyspace) ?? []).filter(({ until }) => until > accepted),
-    );
+    (unrecorded.get(effect.keyspace) ?? 0) > Math.max(accepted, effect.first ?? 0)
+      ? 'mixed'
+      : judge(
+          effect,
+          (restores.get(effect.keyspace) ?? []).filter(({ until }) => until > accepted),
+        );
   return records.map((record) => {
     const { version, effects, earlier = [], kept = {} } = record;
     const affected = effects.filter((effect) => judgeIn(record, effect) !== 'intact');

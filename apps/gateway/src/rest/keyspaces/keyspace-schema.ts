@@ -137,6 +137,10 @@ export const keyspaceSchema = z.object({
         whole: z
           .boolean()
           .describe('Whether it has undone all changes in between, or only those of some rows.'),
+        foreign: z
+          .boolean()
+          .optional()
+          .describe('The state is from another cluster, and not from the past of this one.'),
       }),
     )
     .readonly()

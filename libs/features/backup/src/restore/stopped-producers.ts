@@ -42,7 +42,7 @@ export function listEndedStream(
   return [
     {
       kind: 'stream',
-      problem: `The stream of the table ${name} has ended. Enable a new one, which has another ARN.`,
+      problem: `The stream of the table ${name} has ended. Enable a new one, which has another ARN, in a shell with the variables that "holdfast dynamodb env" prints.`,
       // With an explicit endpoint, the command cannot reach a table of that name at AWS.
       command: formatCommand(
         'aws dynamodb update-table --endpoint-url "${AWS_ENDPOINT_URL_DYNAMODB:?}"',

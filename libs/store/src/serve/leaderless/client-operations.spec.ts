@@ -155,6 +155,7 @@ it('a page has few large sets', async () => {
     limitBytes: zero,
     reverse: no,
     keysOnly: no,
+    segment: () => undefined,
     countOnly: no,
   };
   const call = {

@@ -30,7 +30,13 @@ describe.each([1, 1000])('CSV in chunks of %i bytes', (size) => {
     ['lists beside decimal points', 'a\tb\n3,10\t19.99', '{"a":"3,10","b":19.99}'],
     ['a comma in a key', 'a;b\n1,10;1,10', '{"a":"1,10","b":1.10}', { key: ['a'] }],
     ['semicolons and no clear separator', 'a;b\n1.200;1', '{"a":"1.200","b":1}'],
-    ['semicolons and a clear point', 'a;b\n1.200;0.5', '{"a":1.200,"b":0.5}'],
+    [
+      'a clear point in the same column',
+      'a;b\n1.200;1.200\n0.5;1',
+      '{"a":1.200,"b":"1.200"} {"a":0.5,"b":"1"}',
+    ],
+    ['commas and three decimals', 'a,b\n1.200,x', '{"a":1.200,"b":"x"}'],
+    ['commas and a quoted decimal comma', 'a,b\n1.200,"19,99"', '{"a":"1.200","b":"19,99"}'],
     ['an amount with a comma', 'a\tb\n1.200\t19,99 €', '{"a":"1.200","b":"19,99 €"}'],
     [
       'an ambiguous cell that must be a number',

@@ -22,8 +22,7 @@ export class SeparatorInference {
   #hasClearComma = false;
   #hasClearPoint = false;
   #hasAmbiguousPoint = false;
-  /** Spreadsheets use semicolons where the comma is the decimal separator. */
-  #hasSemicolons = false;
+  #isCommaDelimited = false;
 
   /** What all columns of a file reveal together. */
   static combine(columns: readonly SeparatorInference[]): FileEvidence {
@@ -36,8 +35,7 @@ export class SeparatorInference {
   /** @param cell not null */
   add({ text, isQuoted }: Cell, delimiter: string): void {
     this.#fitsComma &&= COMMA_NUMBER.test(text) && (!isQuoted || text.includes(delimiter));
-    if (delimiter === ',') return;
-    this.#hasSemicolons = delimiter === ';';
+    this.#isCommaDelimited = delimiter === ',';
     const number = text.replace(UNIT, '');
     if (AMBIGUOUS.test(number)) this.#hasAmbiguousPoint ||= number.includes('.');
     else if (POINT_NUMBER.test(number)) this.#hasClearPoint = true;
@@ -53,9 +51,10 @@ export class SeparatorInference {
     if (given === '.') return { types };
     const others = types.filter((type) => type !== 'number');
     // Beside decimal points, `1,2` is more likely a list.
-    if (given === ',' || (this.#hasClearComma && !hasPoint))
+    if (given === ',' || (this.#hasClearComma && !hasPoint && !this.#isCommaDelimited))
       return { types: this.#fitsComma ? ['number', ...others] : others, decimal: ',' };
-    const mayGroupDigits = hasComma || (this.#hasSemicolons && !hasPoint);
+    // Other columns can only raise doubt, never remove it: `10.2026` can be a month.
+    const mayGroupDigits = hasComma || !this.#isCommaDelimited;
     return mayGroupDigits && this.#hasAmbiguousPoint && !this.#hasClearPoint
       ? { types: others, decimal: 'unknown' }
       : { types };

@@ -94,7 +94,35 @@ function parseFile(file: string, files: MigrationFiles): readonly Step[] {
   }
   // An empty file would be recorded, and could then not get its statements any more.
   if (steps.length === 0) throw badRequest(`${file} has no statement`);
+  const undoing = findUndoingStep(steps);
+  if (undoing !== undefined)
+    throw badRequest(
+      `${file}:${undoing.line}: this drops what the file has created and not used: if it undoes the migration, write "-- migrate:down" before it`,
+    );
   return steps;
+}
+
+/** Recognizes a down section by its statements, whatever its heading is. A temporary keyspace or index is used before it is dropped. */
+function findUndoingStep(steps: readonly Step[]): Step | undefined {
+  const keyspaces = new Set<string>();
+  const indexes = new Set<string>();
+  for (const step of steps) {
+    const { action, text } = step;
+    const { kind, keyspace } = action;
+    if (kind === 'createKeyspace') keyspaces.add(keyspace);
+    if (kind === 'dropKeyspace' && keyspaces.has(keyspace)) return step;
+    if (kind === 'createIndex') indexes.add(identifyIndex(text));
+    if (kind === 'dropIndex' && indexes.has(identifyIndex(text))) return step;
+    if (action.kind !== 'change') continue;
+    for (const source of action.sources) keyspaces.delete(source);
+    indexes.clear();
+  }
+  return undefined;
+}
+
+function identifyIndex(text: string): string {
+  const statement = parseIndexStatement(text);
+  return JSON.stringify([statement?.keyspace, statement?.name]);
 }
 
 function parseAction(text: string, files: MigrationFiles): Action {

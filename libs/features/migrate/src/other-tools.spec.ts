@@ -40,6 +40,10 @@ it.each([
   '-- ==== ROLLBACK ====',
   '/* undo */',
   '-- @DOWN',
+  '-- Migration 001: users (DOWN)',
+  '-- Write your down migration here',
+  '-- Reverse migration',
+  '-- down migration',
   '-- Down migration is not maintained',
   '/* -- migrate:down */',
   '-- +micrate Down',
@@ -78,3 +82,15 @@ it.each([
   'R__views.sql',
   '002.undo.b.sql',
 ])('refuses the entry %s', (name) => expect(() => parse({ '1_a.sql': UP, [name]: DOWN })).toThrow(name));
+
+it.each([
+  [UP, DOWN],
+  ['CREATE INDEX n ON a (n)', 'DROP INDEX n ON a'],
+])('refuses to undo %s under any heading', (up, down) =>
+  expect(() => parse({ '1.sql': `${up};\n-- Rückgängig\n${down};` })).toThrow('1.sql:3: this drops'),
+);
+
+it('accepts any prose before the first statement, and a temporary keyspace', () => {
+  const statements = [UP, 'INSERT INTO b (_key, n) SELECT _key, n FROM a', DOWN];
+  expect(parse({ '1.sql': `-- Round down prices\n${statements.join(';')}` })).toEqual(statements);
+});

@@ -3,14 +3,13 @@ import { badRequest } from '@holdfast/wire';
 
 /** Of dbmate, goose, sql-migrate, node-pg-migrate, the npm package sqlite, and Play. They are matched against the text of a comment. */
 const UP =
-  /^(?:migrate:\s*up(?:\s+transaction:false)?|\+\s*goose\s+up|\+\s*migrate\s+up(?:\s+notransaction)?|up\s+migration:?|up:?|!ups)$/i;
-/** Also of tern and MyBatis, which have no marker for the beginning. */
+  /^(?:migrate:\s*up(?:\s+transaction:false)?|\+\s*goose\s+up|\+\s*migrate\s+up(?:\s+notransaction)?|up(?:\s+migration)?:?|!ups)$/i;
+/** Also of tern and MyBatis, which have no marker for the beginning. Nobody writes one of these as prose. */
 const DOWN =
-  /^(?:(?:migrate:\s*|\+\s*(?:goose|migrate)\s+)down\b|down\s+migration:?$|!downs$|create above \/ drop below|\/\/\s*@undo\b)/i;
-/** The words by which other tools, and people, head a section that undoes a migration. */
-const DOWN_WORD = /^(?:downs?|downgrade|undo|revert|rollback)$/;
-/** A longer comment is prose, unless it begins with such a word. */
-const HEADING_WORDS_MAX = 3;
+  /^(?:(?:migrate:\s*|\+\s*(?:goose|migrate)\s+)down\b|!downs$|create above \/ drop below|\/\/\s*@undo\b)/i;
+/** After a statement, a comment with one of these words may head a section that undoes it. */
+const DOWN_WORD =
+  /(?<![a-z])(?:down(?:s|grade|migration)?|undo|rever(?:t|se)|roll\s?back|back(?:wards?|out)|teardown)(?![a-z])/i;
 /** Directives that ask for what happens anyway. */
 const WITHOUT_EFFECT =
   /^(?:\+\s*(?:goose|migrate)\s+(?:statement(?:begin|end)|no transaction|envsub off)$|atlas:(?:nolint|txmode none))/i;
@@ -63,7 +62,8 @@ export function selectUpFiles(names: readonly string[]): readonly string[] {
 export function removeDownSections(file: string, source: string): string {
   const refuse = (at: number, reason: string): Error =>
     badRequest(`${file}:${source.slice(0, at).split('\n').length}: ${reason}`);
-  let [kept, keptUntil, hasUp] = ['', 0, false];
+  let [kept, keptUntil] = ['', 0];
+  let up: string | undefined;
   let headingAt: number | undefined;
   let hasStatement = false;
   const pieces = new RegExp(PIECE);
@@ -73,7 +73,7 @@ export function removeDownSections(file: string, source: string): string {
       if (headingAt !== undefined)
         throw refuse(
           headingAt,
-          'the statements after this comment may undo the migration: write "-- migrate:down" if they do, and otherwise reword it',
+          'the statements after this comment may undo the migration: write "-- migrate:down" if they do, and otherwise reword it or move it to the top of the file',
         );
       hasStatement = true;
       continue;
@@ -84,10 +84,10 @@ export function removeDownSections(file: string, source: string): string {
       /^\w+$/.test(marker) &&
       source.slice(source.lastIndexOf('\n', piece.index) + 1, piece.index).trim() !== '';
     if (UP.test(marker) && !isRemark()) {
-      if (!hasUp && hasStatement)
+      if (up === undefined && hasStatement)
         throw refuse(piece.index, 'statements come before this marker: move them below it');
-      [hasUp, headingAt] = [true, undefined];
-    } else if (DOWN.test(marker) || (hasUp && /^down:?$/i.test(marker) && !isRemark())) {
+      [up, headingAt] = [marker, undefined];
+    } else if (DOWN.test(marker) || (isCounterpart(marker, up) && !isRemark())) {
       if (piece.at(2) !== undefined) {
         // The marker may have been commented out together with its section.
         headingAt = piece.index;
@@ -96,7 +96,7 @@ export function removeDownSections(file: string, source: string): string {
       const end = findUpMarker(source, pieces.lastIndex);
       kept += `${source.slice(keptUntil, piece.index)};${source.slice(piece.index, end).replaceAll(/[^\n]/g, '')}`;
       pieces.lastIndex = keptUntil = end;
-    } else if (isDownHeading(marker) && !isRemark()) {
+    } else if ((hasStatement || /^\w+$/.test(marker)) && DOWN_WORD.test(marker) && !isRemark()) {
       headingAt = piece.index;
     } else if (UNSUPPORTED.test(marker) && !WITHOUT_EFFECT.test(marker)) {
       throw refuse(
@@ -115,15 +115,9 @@ function findUpMarker(source: string, from: number): number {
   return source.length;
 }
 
-/** Whether a comment that is no known marker could still begin such a section. */
-function isDownHeading(marker: string): boolean {
-  const words: readonly string[] =
-    marker
-      .toLowerCase()
-      .replace(/roll\s+back/, 'rollback')
-      .replace(/\(.*\)/, '')
-      .match(/[a-z]+/g) ?? [];
-  return (words.length > HEADING_WORDS_MAX ? words.slice(0, 1) : words).some((word) => DOWN_WORD.test(word));
+/** Plain words such as `Down` are a marker only in a file that has the same words with `Up`. */
+function isCounterpart(marker: string, up: string | undefined): boolean {
+  return marker.toLowerCase() === up?.toLowerCase().replace(/^up/, 'down');
 }
 
 function toMarker(comment: string): string {

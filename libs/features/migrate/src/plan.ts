@@ -72,7 +72,7 @@ export function planRuns(
           record: { version, file, started_at: now, done: [], effects: [], accepted: restoredAt },
         };
       throw undecidedError(
-        `${file}: ${doubtful.action.keyspace} was restored to a state that the records do not cover, and may have this change already. Run it with --reapply ${version}, or record it as applied with --mark-applied ${version}`,
+        `${file}: ${doubtful.action.keyspace} was restored to a state that the records do not cover, and may have this change already. Run it with --reapply ${[...reapply, version].join()}, or record it as applied with --mark-applied ${[...markApplied, version].join()}`,
       );
     }
     if (isIntact) return run;
@@ -86,13 +86,13 @@ export function planRuns(
     const places = touched.map((i) => `${i + 1} (${record.effects[i].keyspace})`).join(', ');
     const alternative = isOnlyBegun
       ? 'continue at the checkpoint with --if-replaced continue'
-      : `record the whole file as applied with --mark-applied ${version}`;
+      : `record the whole file as applied with --mark-applied ${[...markApplied, version].join()}`;
     const verb =
       found.impact === 'split'
         ? 'has undone only these statements'
         : 'may have undone these statements, which are not known to be safe to repeat';
     throw undecidedError(
-      `${file}: a restore ${verb}: ${places}. Run them again with --reapply ${version}, or ${alternative}`,
+      `${file}: a restore ${verb}: ${places}. Run them again with --reapply ${[...reapply, version].join()}, or ${alternative}`,
     );
   });
 }

@@ -317,7 +317,8 @@ it.each([
   const { client } = world;
   const files = {
     '1_create.sql': 'CREATE KEYSPACE t; CREATE INDEX e ON t (e)',
-    '2_change.sql': `${first}; ${second}`,
+    '2_first.sql': first,
+    '3_second.sql': second,
   };
   const describeAll = async (): Promise<unknown> => [
     await client.keyspaces.list(),
@@ -347,7 +348,7 @@ it.each([
       statements: hold(slow.statements, 'page'),
     });
     await expect(world.migrate(files, {}, slow)).rejects.toMatchObject({ code: 'HF_TIMEOUT' });
-    expect(await world.migrate(files)).toBe(1);
+    expect(await world.migrate(files)).toBe(2);
     const before = await describeAll();
     await expect(held[0]()).rejects.toMatchObject({ code: 'HF_LOCK_NOT_HELD', outcome: 'not_applied' });
     expect(await describeAll()).toEqual(before);

@@ -35,6 +35,7 @@ describe.each([1, 1000])('CSV in chunks of %i bytes', (size) => {
       'a;b\n1.200;1.200\n0.5;1',
       '{"a":1.200,"b":"1.200"} {"a":0.5,"b":"1"}',
     ],
+    ['commas and grouping points', 'a,b\n1.200,1.234.567', '{"a":"1.200","b":"1.234.567"}'],
     ['commas and three decimals', 'a,b\n1.200,x', '{"a":1.200,"b":"x"}'],
     ['commas and a quoted decimal comma', 'a,b\n1.200,"19,99"', '{"a":"1.200","b":"19,99"}'],
     ['an amount with a comma', 'a\tb\n1.200\t19,99 €', '{"a":"1.200","b":"19,99 €"}'],

@@ -2,7 +2,7 @@ import type { Cell, ColumnType } from './column-types.ts';
 
 const COMMA_NUMBER =
   /^-?(?:0|[1-9]\d*|[1-9]\d{0,2}(?:[. \u00a0\u202f]\d{3})+)(?:,\d+)?(?:[eE][+-]?\d{1,14})?$/;
-const POINT_NUMBER = /^-?\d+\.\d+$/;
+const POINT_NUMBER = /^-?\d+\.\d+(?:[eE][+-]?\d+)?$/;
 const UNIT = /^\p{Sc}\s?|\s?[%\p{Sc}]$/u;
 /** Its separator could be for decimals or for thousands. */
 const AMBIGUOUS = /^-?[1-9]\d{0,2}[.,]\d{3}$/;
@@ -21,13 +21,14 @@ export class SeparatorInference {
   #fitsComma = true;
   #hasClearComma = false;
   #hasClearPoint = false;
+  #hasGroupingPoints = false;
   #hasAmbiguousPoint = false;
   #isCommaDelimited = false;
 
   /** What all columns of a file reveal together. */
   static combine(columns: readonly SeparatorInference[]): FileEvidence {
     return {
-      hasComma: columns.some((column) => column.#hasClearComma),
+      hasComma: columns.some((column) => column.#hasClearComma || column.#hasGroupingPoints),
       hasPoint: columns.some((column) => column.#hasClearPoint),
     };
   }
@@ -39,7 +40,10 @@ export class SeparatorInference {
     const number = text.replace(UNIT, '');
     if (AMBIGUOUS.test(number)) this.#hasAmbiguousPoint ||= number.includes('.');
     else if (POINT_NUMBER.test(number)) this.#hasClearPoint = true;
-    else this.#hasClearComma ||= number.includes(',') && COMMA_NUMBER.test(number);
+    else if (COMMA_NUMBER.test(number)) {
+      this.#hasClearComma ||= number.includes(',');
+      this.#hasGroupingPoints ||= number.includes('.');
+    }
   }
 
   /** @param types those of the column with a decimal point */

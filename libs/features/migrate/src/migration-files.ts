@@ -52,7 +52,9 @@ export function readMigrations(files: MigrationFiles): readonly Migration[] {
     .map((file): Migration => {
       const number = FILE_NAME.exec(file)?.[1];
       if (number === undefined)
-        throw badRequest(`${file}: the name of a migration is like 0001_create_users.sql`);
+        throw badRequest(
+          `${file}: the name of a migration is like 0001_create_users.sql, with at most 15 digits`,
+        );
       return { version: Number(number), file, steps: parseFile(file, files) };
     })
     .toSorted((a, b) => a.version - b.version);

@@ -40,6 +40,8 @@ it.each([
   '-- ==== ROLLBACK ====',
   '/* undo */',
   '-- @DOWN',
+  '-- Reverts the above',
+  '-- Rolling back',
   '-- Migration 001: users (DOWN)',
   '-- Write your down migration here',
   '-- Reverse migration',
@@ -94,3 +96,15 @@ it('accepts any prose before the first statement, and a temporary keyspace', () 
   const statements = [UP, 'INSERT INTO b (_key, n) SELECT _key, n FROM a', DOWN];
   expect(parse({ '1.sql': `-- Round down prices\n${statements.join(';')}` })).toEqual(statements);
 });
+
+it.each([
+  `-- Up Migration\n\n-- Down Migration (cleanup)\n${DOWN}`,
+  `-- +micrate Up\n\n-- +micrate Down\n${DOWN}`,
+  `-- Up\n-- Prices are rounded\n-- down\n${UP}`,
+  `-- Up\n-- Down\n-- Up (part 2)\n${UP}`,
+])('refuses the inexact marker in %j', (text) => expect(() => parse({ '1.sql': text })).toThrow('1.sql:3:'));
+
+it('refuses a down file without its up file among pairs', () =>
+  expect(() => parse({ '1-a-up.sql': UP, '1-a-down.sql': DOWN, '2-b-down.sql': DOWN })).toThrow(
+    '2-b-down.sql',
+  ));

@@ -9,7 +9,7 @@ const DOWN =
   /^(?:(?:migrate:\s*|\+\s*(?:goose|migrate)\s+)down\b|!downs$|create above \/ drop below|\/\/\s*@undo\b)/i;
 /** After a statement, a comment with one of these words may head a section that undoes it. */
 const DOWN_WORD =
-  /(?<![a-z])(?:down(?:s|grade|migration)?|undo|rever(?:t|se)|roll\s?back|back(?:wards?|out)|teardown)(?![a-z])/i;
+  /(?<![a-z])(?:down(?:s|grad\w*|migration)?|undo(?:es|ne|ing)?|rever[ts]\w*|roll(?:s|ed|ing)?\s?backs?|back(?:wards?|out)|teardown)(?![a-z])/i;
 /** Directives that ask for what happens anyway. */
 const WITHOUT_EFFECT =
   /^(?:\+\s*(?:goose|migrate)\s+(?:statement(?:begin|end)|no transaction|envsub off)$|atlas:(?:nolint|txmode none))/i;
@@ -42,12 +42,15 @@ export function selectUpFiles(names: readonly string[]): readonly string[] {
     );
   const files = names.filter(isSql);
   const toStem = (name: string): string => name.replace(/(?:[._-](?:up|down|undo|rollback))?\.sql$/i, '');
+  const hasPairs = files.some(
+    (file) => /[._-]up\.sql$/i.test(file) && files.includes(`${file.slice(0, -'up.sql'.length)}down.sql`),
+  );
   return files.filter((file) => {
     const separator = DOWN_FILE.exec(file)?.[1];
     if (separator === undefined) return true;
     if (files.some((other) => !DOWN_FILE.test(other) && toStem(other) === toStem(file))) return false;
-    // A name such as 0007_scale_down.sql only describes its migration.
-    if (separator !== '.') return true;
+    // A name such as 0007_scale_down.sql only describes its migration, unless other files come in pairs.
+    if (separator !== '.' && !hasPairs) return true;
     throw badRequest(
       `${file} undoes a migration whose file is missing: add ${toStem(file)}.up.sql, or remove it`,
     );
@@ -66,6 +69,8 @@ export function removeDownSections(file: string, source: string): string {
   let up: string | undefined;
   let headingAt: number | undefined;
   let hasStatement = false;
+  /** An up section can be empty, and have the marker of an unknown tool. */
+  let mentionsUp = false;
   const pieces = new RegExp(PIECE);
   for (let piece; (piece = pieces.exec(source)) !== null;) {
     const comment = piece.at(1) ?? piece.at(2);
@@ -73,7 +78,7 @@ export function removeDownSections(file: string, source: string): string {
       if (headingAt !== undefined)
         throw refuse(
           headingAt,
-          'the statements after this comment may undo the migration: write "-- migrate:down" if they do, and otherwise reword it or move it to the top of the file',
+          'the statements after this comment may undo the migration: write "-- migrate:down" if they do, and otherwise reword it ',
         );
       hasStatement = true;
       continue;
@@ -88,15 +93,19 @@ export function removeDownSections(file: string, source: string): string {
         throw refuse(piece.index, 'statements come before this marker: move them below it');
       [up, headingAt] = [marker, undefined];
     } else if (DOWN.test(marker) || (isCounterpart(marker, up) && !isRemark())) {
-      if (piece.at(2) !== undefined) {
-        // The marker may have been commented out together with its section.
+      if (piece.at(2) !== undefined || (!DOWN.test(marker) && followsProse(source, piece.index))) {
+        // The marker may have been commented out together with its section, or be the end of a sentence.
         headingAt = piece.index;
         continue;
       }
-      const end = findUpMarker(source, pieces.lastIndex);
+      const end = findUpMarker(source, pieces.lastIndex, refuse);
       kept += `${source.slice(keptUntil, piece.index)};${source.slice(piece.index, end).replaceAll(/[^\n]/g, '')}`;
       pieces.lastIndex = keptUntil = end;
-    } else if ((hasStatement || /^\w+$/.test(marker)) && DOWN_WORD.test(marker) && !isRemark()) {
+    } else if (
+      (hasStatement || mentionsUp || /^\w+$/.test(marker)) &&
+      DOWN_WORD.test(marker) &&
+      !isRemark()
+    ) {
       headingAt = piece.index;
     } else if (UNSUPPORTED.test(marker) && !WITHOUT_EFFECT.test(marker)) {
       throw refuse(
@@ -104,20 +113,38 @@ export function removeDownSections(file: string, source: string): string {
         `"${marker}" is a directive of another tool that is not supported: remove it`,
       );
     }
+    mentionsUp ||= /\bup\b/i.test(marker);
   }
   return kept + source.slice(keptUntil);
 }
 
 /** The position of the next line with a marker of {@link UP}, or the end. */
-function findUpMarker(source: string, from: number): number {
-  for (const line of source.slice(from).matchAll(COMMENT_LINE))
-    if (UP.test(toMarker(line[1]))) return from + line.index;
+function findUpMarker(source: string, from: number, refuse: (at: number, reason: string) => Error): number {
+  for (const line of source.slice(from).matchAll(COMMENT_LINE)) {
+    const marker = toMarker(line[1]);
+    if (UP.test(marker)) return from + line.index;
+    if (/^up\b/i.test(marker))
+      throw refuse(
+        from + line.index,
+        'this comment may end the down section: write "-- migrate:up" if it does, and otherwise reword it',
+      );
+  }
   return source.length;
 }
 
 /** Plain words such as `Down` are a marker only in a file that has the same words with `Up`. */
 function isCounterpart(marker: string, up: string | undefined): boolean {
   return marker.toLowerCase() === up?.toLowerCase().replace(/^up/, 'down');
+}
+
+/** Whether the line before this position is a comment with words, other than a marker of {@link UP}. */
+function followsProse(source: string, at: number): boolean {
+  const line =
+    source
+      .slice(Math.max(0, at - MARKER_CHARS_MAX), at)
+      .split('\n')
+      .at(-2) ?? '';
+  return /^\s*--.*\w/.test(line) && !UP.test(toMarker(line));
 }
 
 function toMarker(comment: string): string {

@@ -3,6 +3,7 @@ import type { Json, RestoreBackupOptions } from '@holdfast/backup';
 import type { DirectClient } from '@holdfast/client/direct';
 import type { Node } from '@holdfast/store';
 import { expect, it } from 'vitest';
+import { DiskError } from '@holdfast/io';
 import { uncompressedCodec } from '../../../libs/testing/sim/src/world/backup-codec.ts';
 import { BackupProcess, type Bucket } from '../../../libs/testing/sim/testing/backup-processes.ts';
 import { type Files, SingleNode } from '../../framework/single-node.ts';
@@ -27,7 +28,18 @@ class RevertedNode {
   }
 
   async takeSnapshot(): Promise<void> {
-    this.#snapshot = await this.cluster.read();
+    // A snapshot of a disk is atomic, but the node keeps running while its files are read.
+    for (let previous: Files | undefined; ;) {
+      const files = await this.cluster.read().catch((error: unknown) => {
+        if (!(error instanceof DiskError)) throw error;
+        return undefined;
+      });
+      if (files !== undefined && JSON.stringify(files) === JSON.stringify(previous)) {
+        this.#snapshot = files;
+        return;
+      }
+      previous = files;
+    }
   }
 
   /** Returns to the snapshot, and writes `new`. */

@@ -40,6 +40,7 @@ const COMMANDS: Readonly<Record<string, RegExp>> = {
   'holdfast queue redrive QUEUE --all': /^$/,
   'holdfast schedule list': /NAME/,
   'holdfast feed put FEED --queue QUEUE': /FEED/,
+  'holdfast feed restart FEED --include-existing': /FEED/,
   'holdfast compact': /compaction .*done/,
 };
 
@@ -64,6 +65,12 @@ it('the commands show and do what the pages say', async () => {
   ];
 
   for (const [line, output] of Object.entries(COMMANDS)) {
+    if (line.includes('feed restart')) {
+      // Only a failed feed can be restarted, and a rollback makes it fail.
+      const place = join(cluster.directory, 'rollback');
+      await holdfast('backup', 'create', '--to', place);
+      await holdfast('backup', 'restore', place, '--keyspace', 'default', '--rollback');
+    }
     const [program, ...args] = line
       .replace(/\bID\b/, failed.id)
       // In a terminal, the command would ask.

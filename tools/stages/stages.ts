@@ -70,8 +70,8 @@ export const STAGES: readonly Stage[] = [
   simulate('sim-raft', 'raft', 400),
   script('site', COMPUTE, 'tools/site/main.ts'),
   // Last, because its many short seeds keep every core busy after the other lane has ended.
-  // A batch of 200 seeds fails if a workload or a kind of fault has never run.
-  simulate('sim-cluster', 'cluster', 200, '--once'),
+  // A batch of 200 seeds or more fails if a workload or a kind of fault has never run.
+  simulate('sim-cluster', 'cluster', 260, '--once'),
 
   ...CANARY_PARTS.map((name, part): Stage => ({
     name,

@@ -89,7 +89,7 @@ export function addAccessGate(fastify: FastifyInstance, parts: AccessGateParts):
   if (management !== undefined) tickExchanges(fastify, exchanges, management.clock);
 }
 
-/** Public routes such as probes, renewals and streams are exempt. */
+/** Renewals, streams and public routes, such as probes, are exempt. */
 function awaitAdmission(queue: AdmissionQueue, reply: FastifyReply, handle: () => void): void {
   const { request } = reply;
   const { exchange } = request;

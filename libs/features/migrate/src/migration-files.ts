@@ -21,7 +21,7 @@ export interface MigrationFiles {
 
 export type Action =
   | KeyspaceStatement
-  | { readonly kind: 'createIndex' | 'dropIndex'; readonly keyspace: string }
+  | { readonly kind: 'createIndex' | 'dropIndex'; readonly keyspace: string; readonly name: string }
   | { readonly kind: 'change'; readonly keyspace: string; readonly sources: readonly string[] };
 
 /** One statement of a migration. */
@@ -109,12 +109,12 @@ function findUndoingStep(steps: readonly Step[]): Step | undefined {
   const keyspaces = new Set<string>();
   const indexes = new Set<string>();
   for (const step of steps) {
-    const { action, text } = step;
+    const { action } = step;
     const { kind, keyspace } = action;
     if (kind === 'createKeyspace') keyspaces.add(keyspace);
     if (kind === 'dropKeyspace' && keyspaces.has(keyspace)) return step;
-    if (kind === 'createIndex') indexes.add(identifyIndex(text));
-    if (kind === 'dropIndex' && indexes.has(identifyIndex(text))) return step;
+    if (kind === 'createIndex') indexes.add(`${keyspace}/${action.name}`);
+    if (kind === 'dropIndex' && indexes.has(`${keyspace}/${action.name}`)) return step;
     if (action.kind !== 'change') continue;
     for (const source of action.sources) keyspaces.delete(source);
     indexes.clear();
@@ -122,17 +122,16 @@ function findUndoingStep(steps: readonly Step[]): Step | undefined {
   return undefined;
 }
 
-function identifyIndex(text: string): string {
-  const statement = parseIndexStatement(text);
-  return JSON.stringify([statement?.keyspace, statement?.name]);
-}
-
 function parseAction(text: string, files: MigrationFiles): Action {
   const onKeyspace = parseKeyspaceStatement(text, (path) => files.read(path));
   if (onKeyspace !== undefined) return onKeyspace;
   const onIndex = parseIndexStatement(text);
   if (onIndex !== undefined)
-    return { kind: onIndex.kind === 'create' ? 'createIndex' : 'dropIndex', keyspace: onIndex.keyspace };
+    return {
+      kind: onIndex.kind === 'create' ? 'createIndex' : 'dropIndex',
+      keyspace: onIndex.keyspace,
+      name: onIndex.name,
+    };
   const { target, sources } = checkChange(text, []);
   return { kind: 'change', keyspace: target, sources };
 }

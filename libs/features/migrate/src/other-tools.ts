@@ -78,7 +78,7 @@ export function removeDownSections(file: string, source: string): string {
       if (headingAt !== undefined)
         throw refuse(
           headingAt,
-          'the statements after this comment may undo the migration: write "-- migrate:down" if they do, and otherwise reword it ',
+          'the statements after this comment may undo the migration: write "-- migrate:down" if they do, and otherwise reword it',
         );
       hasStatement = true;
       continue;

@@ -158,7 +158,7 @@ it.each([
       await world.client.ready();
       await sleep(world.backups.clock, 60_000);
       if (restored === 'cluster') await restoreBackup(world.backups, { backup: before });
-      else for (const keyspace of ['a', 'history']) await world.restore(keyspace, { backup: before });
+      else for (const keyspace of ['history', 'a']) await world.restore(keyspace, { backup: before });
       if (isMigrated) expect(await world.migrate(added)).toBe(1);
       expect(await world.restore('a', { backup: after })).toContain('--mark-applied 1');
       await expect(world.migrate(added, { markApplied: [1] })).rejects.toMatchObject(INCONSISTENT);
@@ -194,9 +194,54 @@ it(
   World.test(async (world) => {
     await world.migrate({ '2.sql': increment('a'), '3.sql': increment('b') });
     await world.restore('a');
-    expect(await world.restore('history')).toMatch(/--mark-applied 3$/);
+    expect(await world.restore('history')).toMatch(/--reapply 2 --mark-applied 3$/);
+    expect(await world.states()).toBe('applied,inconsistent,inconsistent');
+    await world.migrate({}, { reapply: [2], markApplied: [3], to: 2 });
+    await expect(world.migrate()).rejects.toMatchObject(INCONSISTENT);
     await world.migrate({}, { markApplied: [3] });
     expect([await world.migrate(), await world.counters()]).toEqual([0, [1, 1]]);
+    expect(await world.migrate({ '4.sql': increment('a') })).toBe(1);
+  }),
+);
+
+it.each<[string, (world: World) => Promise<unknown>]>([
+  ['rolled back', (world) => world.restore('history')],
+  ['rolled back by prefix', (world) => world.restore('', { part: { keyspace: 'history', prefix: 'm' } })],
+  [
+    'deleted and restored',
+    async (world) => {
+      await world.client.keyspaces.delete('history');
+      expect(await world.restore('history', { rollback: false })).toContain('holdfast migrate');
+    },
+  ],
+  [
+    'rolled back after the data was rolled back and migrated again',
+    async (world) => {
+      await world.restore('a');
+      await world.migrate();
+      await world.restore('history');
+    },
+  ],
+])('repeats nothing after the records were %s', FULL_SCALE_ONLY, (_, loseRecords) =>
+  World.test(async (world) => {
+    await world.migrate({ '2.sql': increment('a') });
+    await loseRecords(world);
+    await expect(world.migrate()).rejects.toMatchObject(INCONSISTENT);
+    expect(await world.counters()).toEqual([1, 0]);
+  })(),
+);
+
+it(
+  'does not continue at a restored checkpoint that the data has passed',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    await expect(world.migrate({ '2.sql': increment('a') + increment('c') })).rejects.toThrow('2.sql');
+    await world.backUp();
+    await world.migrate({ '2.sql': increment('a') + increment('b') });
+    await world.restore('history');
+    await expect(world.migrate()).rejects.toMatchObject(INCONSISTENT);
+    await world.restore('b');
+    expect([await world.migrate(), await world.counters()]).toEqual([1, [1, 1]]);
   }),
 );
 

@@ -133,6 +133,12 @@ async function importFiles(files: readonly string[], options: ImportOptions, out
   });
   const types = source.columns?.map(({ name, type, source: from }) => [name, type, from]);
   if (types !== undefined && !json) output.note(columns(['column', 'type', 'from'], types));
+  for (const { name, decimal, source: from } of source.columns ?? []) {
+    if (decimal === 'unknown' && from === 'inferred')
+      output.note(
+        `${name} is read as text, because its points could separate thousands: choose with --decimal`,
+      );
+  }
   const { generateKeys, null: nullMarker, delimiter, encoding } = options;
   const target = { keyspace, keyspaceId: described?.id, keyScope: store.keyScope };
   const reading = { key, generateKeys, nullMarker, delimiter, encoding, columns: source.columns };

@@ -36,6 +36,8 @@ describe.each([1, 1000])('CSV in chunks of %i bytes', (size) => {
       '{"a":1.200,"b":"1.200"} {"a":0.5,"b":"1"}',
     ],
     ['commas and grouping points', 'a,b\n1.200,1.234.567', '{"a":"1.200","b":"1.234.567"}'],
+    ['one column and three decimals', 'a\n1.200\n950', '{"a":"1.200"} {"a":"950"}'],
+    ['one column and a clear point', 'a\n1.200\n0.5', '{"a":1.200} {"a":0.5}'],
     ['commas and three decimals', 'a,b\n1.200,x', '{"a":1.200,"b":"x"}'],
     ['commas and a quoted decimal comma', 'a,b\n1.200,"19,99"', '{"a":"1.200","b":"19,99"}'],
     ['an amount with a comma', 'a\tb\n1.200\t19,99 €', '{"a":"1.200","b":"19,99 €"}'],

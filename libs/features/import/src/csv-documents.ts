@@ -54,24 +54,23 @@ export async function inferColumns(
 ): Promise<readonly InferredColumn[]> {
   let names: readonly string[] | undefined;
   let inferences: readonly ColumnInference[] = [];
-  let separators: readonly SeparatorInference[] = [];
+  let separators = new SeparatorInference(0, ',');
   for await (const { record: cells, delimiter } of readCells(input, options)) {
     if (names === undefined) {
       names = checkHeader(cells, options);
       inferences = names.map(() => new ColumnInference());
-      separators = names.map(() => new SeparatorInference());
+      separators = new SeparatorInference(names.length, delimiter);
     } else if (cells.length === names.length) {
       for (const [i, cell] of cells.entries()) {
         if (isNull(cell, options)) continue;
         inferences[i].add(cell);
-        separators[i].add(cell, delimiter);
+        separators.add(i, cell);
       }
     }
   }
-  const evidence = SeparatorInference.combine(separators);
   return (names ?? []).map((name, i) => ({
     name,
-    ...separators[i].decide(inferences[i].types, options.decimal, evidence),
+    ...separators.decide(i, inferences[i].types, options.decimal),
   }));
 }
 

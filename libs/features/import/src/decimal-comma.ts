@@ -16,57 +16,61 @@ export function toDecimalPoint(text: string): string | undefined {
 /** How the numbers of a column are read. With `unknown`, `1.234` could be either number, and is not read as one. */
 export type DecimalSeparator = ',' | 'unknown';
 
-/** What the cells of a column reveal about its decimal separator. */
-export class SeparatorInference {
-  #fitsComma = true;
-  #hasClearComma = false;
-  #hasClearPoint = false;
-  #hasGroupingPoints = false;
-  #hasAmbiguousPoint = false;
-  #isCommaDelimited = false;
-
-  /** What all columns of a file reveal together. */
-  static combine(columns: readonly SeparatorInference[]): FileEvidence {
-    return {
-      hasComma: columns.some((column) => column.#hasClearComma || column.#hasGroupingPoints),
-      hasPoint: columns.some((column) => column.#hasClearPoint),
-    };
-  }
-
-  /** @param cell not null */
-  add({ text, isQuoted }: Cell, delimiter: string): void {
-    this.#fitsComma &&= COMMA_NUMBER.test(text) && (!isQuoted || text.includes(delimiter));
-    this.#isCommaDelimited = delimiter === ',';
-    const number = text.replace(UNIT, '');
-    if (AMBIGUOUS.test(number)) this.#hasAmbiguousPoint ||= number.includes('.');
-    else if (POINT_NUMBER.test(number)) this.#hasClearPoint = true;
-    else if (COMMA_NUMBER.test(number)) {
-      this.#hasClearComma ||= number.includes(',');
-      this.#hasGroupingPoints ||= number.includes('.');
-    }
-  }
-
-  /** @param types those of the column with a decimal point */
-  decide(
-    types: readonly ColumnType[],
-    given: '.' | ',' | undefined,
-    { hasComma, hasPoint }: FileEvidence,
-  ): { readonly types: readonly ColumnType[]; readonly decimal?: DecimalSeparator } {
-    if (given === '.') return { types };
-    const others = types.filter((type) => type !== 'number');
-    // Beside decimal points, `1,2` is more likely a list.
-    if (given === ',' || (this.#hasClearComma && !hasPoint && !this.#isCommaDelimited))
-      return { types: this.#fitsComma ? ['number', ...others] : others, decimal: ',' };
-    // Other columns can only raise doubt, never remove it: `10.2026` can be a month.
-    const mayGroupDigits = hasComma || !this.#isCommaDelimited;
-    return mayGroupDigits && this.#hasAmbiguousPoint && !this.#hasClearPoint
-      ? { types: others, decimal: 'unknown' }
-      : { types };
-  }
+/** The decimal separator that a cell must have if it is a number, `either` for one like `1.234`, and otherwise undefined. */
+function findSeparator(text: string): '.' | ',' | 'either' | undefined {
+  const number = text.replace(UNIT, '');
+  if (AMBIGUOUS.test(number)) return number.includes('.') ? 'either' : undefined;
+  if (POINT_NUMBER.test(number)) return '.';
+  return /[.,]/.test(number) && COMMA_NUMBER.test(number) ? ',' : undefined;
 }
 
-/** Whether any cell of a file can only have a decimal comma, or only a decimal point. */
-interface FileEvidence {
-  readonly hasComma: boolean;
-  readonly hasPoint: boolean;
+/**
+ * Finds the decimal separator of each column. A cell with two readings is a number only if there is evidence for one of them: a cell
+ * of its column that has one reading, or commas between the fields of a file that has no decimal comma.
+ */
+export class SeparatorInference {
+  readonly #columns: readonly { readonly seen: Set<string | undefined>; fitsComma: boolean }[];
+  readonly #seen = new Set<string | undefined>();
+  readonly #delimiter: string;
+  readonly #isCommaDelimited: boolean;
+
+  constructor(columnCount: number, delimiter: string) {
+    this.#columns = Array.from({ length: columnCount }, () => ({ seen: new Set(), fitsComma: true }));
+    this.#delimiter = delimiter;
+    // A file with one column has no delimiter; the comma is only the default of the parser.
+    this.#isCommaDelimited = delimiter === ',' && columnCount > 1;
+  }
+
+  /** Examines a cell that is not null. */
+  add(position: number, { text, isQuoted }: Cell): void {
+    const column = this.#columns[position];
+    const separator = findSeparator(text);
+    column.fitsComma &&= COMMA_NUMBER.test(text) && (!isQuoted || text.includes(this.#delimiter));
+    // A text such as `1.234.567` raises doubt about the file, but can also be an identifier.
+    if (separator !== ',' || text.includes(',')) column.seen.add(separator);
+    this.#seen.add(separator);
+  }
+
+  /**
+   * @param types the types that the column has with a decimal point
+   * @param given the separator that the user has chosen
+   */
+  decide(
+    position: number,
+    types: readonly ColumnType[],
+    given: '.' | ',' | undefined,
+  ): { readonly types: readonly ColumnType[]; readonly decimal?: DecimalSeparator } {
+    const decimal = given ?? this.#infer(position);
+    if (decimal === '.') return { types };
+    const others = types.filter((type) => type !== 'number');
+    const isNumber = decimal === ',' && this.#columns[position].fitsComma;
+    return { types: isNumber ? ['number', ...others] : others, decimal };
+  }
+
+  #infer(position: number): '.' | DecimalSeparator {
+    const { seen } = this.#columns[position];
+    if (seen.has(',') && !this.#seen.has('.') && this.#delimiter !== ',') return ',';
+    if (seen.has('.') || !seen.has('either')) return '.';
+    return this.#isCommaDelimited && !this.#seen.has(',') ? '.' : 'unknown';
+  }
 }

@@ -1,6 +1,6 @@
 import type { Client, Fence } from '@holdfast/client';
 import { hasCode, HoldfastError } from '@holdfast/wire';
-import type { Step } from './migration-files.ts';
+import type { Step } from './migration-step.ts';
 
 /** Most invalid rows that an error names. */
 const VIOLATIONS_MAX = 3;

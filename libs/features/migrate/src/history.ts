@@ -1,6 +1,7 @@
 import { badRequest } from '@holdfast/wire';
 import type { BatchProgress } from './batches.ts';
-import type { Action, Migration } from './migration-files.ts';
+import type { Migration } from './migration-files.ts';
+import type { Action } from './migration-step.ts';
 
 /** Where and when a statement has had its effect. */
 export interface Effect {
@@ -29,6 +30,8 @@ export interface MigrationRecord {
   readonly kept?: Readonly<Record<number, { readonly digest: string; readonly effect: Effect }>> | undefined;
   /** An operator has accepted what the restores up to this revision have done. */
   readonly accepted?: number | undefined;
+  /** With this migration, an operator has decided about all those that the restores up to this revision had put in doubt. */
+  readonly settled?: number | undefined;
   readonly started_at: string;
   /** Set when all statements are complete. */
   readonly applied_at?: string;

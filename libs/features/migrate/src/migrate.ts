@@ -5,8 +5,9 @@ import { type BatchProgress, runInBatches } from './batches.ts';
 import { Checkpoint } from './checkpoint.ts';
 import { applyDefinition } from './definitions.ts';
 import { type Effect, findPending, type MigrationRecord } from './history.ts';
-import type { Migration, Step } from './migration-files.ts';
-import { type Decisions, listUndone, type PlannedRun, planRuns, toEffect } from './plan.ts';
+import type { Migration } from './migration-files.ts';
+import type { Step } from './migration-step.ts';
+import { type Decisions, findDoubtfulStep, listUndone, type PlannedRun, planRuns, toEffect } from './plan.ts';
 import { readRecords, RECORD_PREFIX } from './records.ts';
 import { stamp } from './restore-impact.ts';
 
@@ -20,7 +21,7 @@ const POLL_MS = 250;
 export interface MigrationState {
   readonly version: number;
   readonly file: string;
-  /** `partial`: it is running, or it has failed or was interrupted. `inconsistent`: a restore has undone a part of it. */
+  /** `partial`: it is running, or it has failed or was interrupted. `inconsistent`: after a restore, an operator must decide about it. */
   readonly state: 'pending' | 'partial' | 'applied' | 'inconsistent';
   readonly appliedAt: string | undefined;
   /** Of the statement at which a partial migration stands. */
@@ -64,7 +65,7 @@ export async function listMigrations(
   migrations: readonly Migration[],
   { keyspace, acceptsEdit = false }: Pick<MigrateOptions, 'keyspace' | 'acceptsEdit'>,
 ): Promise<readonly MigrationState[]> {
-  const { assessments } = await readRecords(client, keyspace);
+  const { assessments, undecided } = await readRecords(client, keyspace);
   findPending(
     migrations,
     assessments.map(({ record }) => record),
@@ -85,6 +86,12 @@ export async function listMigrations(
       appliedAt,
       progress: begun?.progress,
     });
+  }
+  const byVersion = new Map(assessments.map((one) => [one.record.version, one]));
+  for (const migration of migrations) {
+    const { version } = migration;
+    if (findDoubtfulStep(migration, byVersion.get(version), undecided) !== undefined)
+      states.set(version, { ...states.get(version)!, state: 'inconsistent' });
   }
   return [...states.values()].sort((a, b) => a.version - b.version);
 }

@@ -3,12 +3,15 @@ import { CostError } from '@holdfast/expression';
 import { parseIndexStatement, QueryError, type Token, tokenize } from '@holdfast/query';
 import { badRequest, HoldfastError } from '@holdfast/wire';
 import { checkChange } from './batches.ts';
-import { type KeyspaceStatement, parseKeyspaceStatement } from './keyspace-statement.ts';
-import { removeDownSections, selectUpFiles } from './other-tools.ts';
+import { parseKeyspaceStatement } from './keyspace-statement.ts';
+import type { Action, Step } from './migration-step.ts';
+import { isDeclaredUp, removeDownSections, selectUpFiles } from './other-tools.ts';
+import { findReversal } from './reversal.ts';
 
 /** Most statements of one migration. Its record has a digest of each. */
 export const STATEMENTS_MAX = 1000;
 const FILE_NAME = /^(\d{1,15})(?:[_-].*|\.up)?\.sql$/;
+const COMMENT_LINE = /[\r\n][ \t]*(?:--|\/\*)/;
 const DIGEST_BYTES = 12;
 
 /** A directory of migrations. */
@@ -19,21 +22,7 @@ export interface MigrationFiles {
   read(path: string): string;
 }
 
-export type Action =
-  | KeyspaceStatement
-  | { readonly kind: 'createIndex' | 'dropIndex'; readonly keyspace: string; readonly name: string }
-  | { readonly kind: 'change'; readonly keyspace: string; readonly sources: readonly string[] };
-
-/** One statement of a migration. */
-export interface Step {
-  readonly text: string;
-  /** The line of the file in which it begins, from 1. */
-  readonly line: number;
-  /** Of its tokens and its schema, so that comments and layout can change. */
-  readonly digest: string;
-  readonly action: Action;
-}
-
+/** One parsed file. */
 export interface Migration {
   /** The number with which the name of the file begins. */
   readonly version: number;
@@ -66,9 +55,11 @@ export function readMigrations(files: MigrationFiles): readonly Migration[] {
 }
 
 function parseFile(file: string, files: MigrationFiles): readonly Step[] {
-  const source = removeDownSections(file, files.read(file));
+  const whole = files.read(file);
+  const source = removeDownSections(file, whole);
+  const sections: Step[][] = [[]];
   const steps: Step[] = [];
-  let [line, counted] = [1, 0];
+  let [line, counted, previousEnd] = [1, 0, 0];
   try {
     let tokens: Token[] = [];
     for (const token of tokenize(source)) {
@@ -79,7 +70,11 @@ function parseFile(file: string, files: MigrationFiles): readonly Step[] {
         counted = at;
         const text = source.slice(at, token.at).trimEnd();
         const action = parseAction(text, files);
-        if (steps.push({ text, line, action, digest: digest(tokens, action) }) > STATEMENTS_MAX)
+        const step = { text, line, action, digest: digest(tokens, action) };
+        if (COMMENT_LINE.test(source.slice(previousEnd, at))) sections.push([]);
+        sections.at(-1)!.push(step);
+        previousEnd = token.at;
+        if (steps.push(step) > STATEMENTS_MAX)
           throw new QueryError('', undefined, `a migration has at most ${STATEMENTS_MAX} statements`);
         tokens = [];
       }
@@ -96,30 +91,12 @@ function parseFile(file: string, files: MigrationFiles): readonly Step[] {
   }
   // An empty file would be recorded, and could then not get its statements any more.
   if (steps.length === 0) throw badRequest(`${file} has no statement`);
-  const undoing = findUndoingStep(steps);
-  if (undoing !== undefined)
+  const reversal = isDeclaredUp(file, whole) ? undefined : findReversal(sections);
+  if (reversal !== undefined)
     throw badRequest(
-      `${file}:${undoing.line}: this drops what the file has created and not used: if it undoes the migration, write "-- migrate:down" before it`,
+      `${file}:${reversal.later.line}: this statement could undo the one in line ${reversal.earlier.line}, and a comment between them could be the heading of a down section. If it is, replace it with "-- migrate:down"; otherwise begin the file with "-- migrate:up"`,
     );
   return steps;
-}
-
-/** Recognizes a down section by its statements, whatever its heading is. A temporary keyspace or index is used before it is dropped. */
-function findUndoingStep(steps: readonly Step[]): Step | undefined {
-  const keyspaces = new Set<string>();
-  const indexes = new Set<string>();
-  for (const step of steps) {
-    const { action } = step;
-    const { kind, keyspace } = action;
-    if (kind === 'createKeyspace') keyspaces.add(keyspace);
-    if (kind === 'dropKeyspace' && keyspaces.has(keyspace)) return step;
-    if (kind === 'createIndex') indexes.add(`${keyspace}/${action.name}`);
-    if (kind === 'dropIndex' && indexes.has(`${keyspace}/${action.name}`)) return step;
-    if (action.kind !== 'change') continue;
-    for (const source of action.sources) keyspaces.delete(source);
-    indexes.clear();
-  }
-  return undefined;
 }
 
 function parseAction(text: string, files: MigrationFiles): Action {

@@ -85,12 +85,35 @@ it.each([
   '002.undo.b.sql',
 ])('refuses the entry %s', (name) => expect(() => parse({ '1_a.sql': UP, [name]: DOWN })).toThrow(name));
 
+const INSERT = "INSERT INTO a (_key, n) VALUES ('k', 1)";
+const DELETE = "DELETE FROM a WHERE _key = 'k'";
+const update = (clause: string): string => `UPDATE a ${clause} WHERE TRUE`;
+
 it.each([
   [UP, DOWN],
+  [DOWN, UP],
   ['CREATE INDEX n ON a (n)', 'DROP INDEX n ON a'],
-])('refuses to undo %s under any heading', (up, down) =>
-  expect(() => parse({ '1.sql': `${up};\n-- Rückgängig\n${down};` })).toThrow('1.sql:3: this drops'),
-);
+  ["ALTER KEYSPACE a SET SCHEMA '{}'", 'ALTER KEYSPACE a DROP SCHEMA'],
+  ['ALTER KEYSPACE a SET (quota_bytes = 2)', 'ALTER KEYSPACE a SET (quota_bytes = 1)'],
+  [INSERT, DELETE],
+  [DELETE, INSERT],
+  [update('SET n = n * 100'), update('SET n = n / 100')],
+  [update('SET m.n = 1'), update('REMOVE m')],
+  [`${INSERT} ON CONFLICT DO UPDATE SET n = 1`, update('SET n = 0')],
+])('applies %s and then %s under a heading only in a declared up section', (up, down) => {
+  const text = `${up};\n-- Rückgängig\n${down};`;
+  for (const start of ['', '/* First */', '-- Up\n'])
+    expect(() => parse({ '1.sql': start + text })).toThrow(/1.sql:[34]: this statement could undo/);
+  expect(() => parse({ '1.sql': `${up};\n/* 戻す */ DROP KEYSPACE b; ${down}` })).toThrow('could undo');
+  expect(parse({ '1.sql': `-- migrate:up\n${text}` })).toEqual([up, down]);
+  expect(parse({ '1.up.sql': text })).toEqual([up, down]);
+  expect(parse({ '1.sql': `${up}; -- A remark\n${down}` })).toEqual([up, down]);
+});
+
+it('accepts comments between statements that cannot undo each other', () => {
+  const statements = [UP, INSERT, INSERT, update('SET m = n'), update('REMOVE n'), 'DROP KEYSPACE b'];
+  expect(parse({ '1.sql': statements.join(';\n-- Next\n') })).toEqual(statements);
+});
 
 it('accepts any prose before the first statement, and a temporary keyspace', () => {
   const statements = [UP, 'INSERT INTO b (_key, n) SELECT _key, n FROM a', DOWN];

@@ -57,6 +57,20 @@ export function selectUpFiles(names: readonly string[]): readonly string[] {
   });
 }
 
+/** Whether the author has said which statements are to be applied, with the name of the file or with the directive of a known tool. */
+export function isDeclaredUp(file: string, source: string): boolean {
+  const markers = [...source.matchAll(PIECE)].map((piece) => toMarker(piece.at(1) ?? ''));
+  // A plain `Up` can be paired with any heading, so it counts only together with its `Down`.
+  const plain = markers.find((marker) => UP.test(marker) && /^up/i.test(marker));
+  return (
+    /\.up\.sql$/i.test(file) ||
+    markers.some(
+      (marker) =>
+        DOWN.test(marker) || isCounterpart(marker, plain) || (UP.test(marker) && !/^up/i.test(marker)),
+    )
+  );
+}
+
 /**
  * Replaces the sections that undo a migration with their line breaks.
  *

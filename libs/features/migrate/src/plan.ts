@@ -1,6 +1,7 @@
 import { badRequest, HoldfastError } from '@holdfast/wire';
 import { type Effect, findPending, type MigrationRecord } from './history.ts';
-import type { Migration, Step } from './migration-files.ts';
+import type { Migration } from './migration-files.ts';
+import type { Step } from './migration-step.ts';
 import { type Assessment, rewind } from './restore-impact.ts';
 import type { History } from './records.ts';
 import type { IfReplaced } from './batches.ts';
@@ -54,7 +55,7 @@ export function planRuns(
   );
   const pending = findPending(migrations, records, acceptsEdit, listUndone(assessments));
   const byVersion = new Map(assessments.map((one) => [one.record.version, one]));
-  return migrations.flatMap((migration): PlannedRun | [] => {
+  const runs = migrations.flatMap((migration): PlannedRun | [] => {
     const { version, file } = migration;
     const found = byVersion.get(version);
     const run = { migration, revision: revisions.get(version) ?? 0 };
@@ -62,18 +63,23 @@ export function planRuns(
     if (isIntact && !pending.includes(migration)) return [];
     if (markApplied.includes(version))
       return { ...run, record: { ...toMarked(migration, found, now), accepted: restoredAt }, isMarked: true };
-    const doubtful = migration.steps.find(
-      ({ action }) => action.kind === 'change' && undecided.has(action.keyspace),
-    );
-    if (found === undefined && doubtful !== undefined) {
-      if (reapply.includes(version))
-        return {
-          ...run,
-          record: { version, file, started_at: now, done: [], effects: [], accepted: restoredAt },
-        };
-      throw undecidedError(
-        `${file}: ${doubtful.action.keyspace} was restored to a state that the records do not cover, and may have this change already. Run it with --reapply ${[...reapply, version].join()}, or record it as applied with --mark-applied ${[...markApplied, version].join()}`,
-      );
+    const doubtful = findDoubtfulStep(migration, found, undecided);
+    if (doubtful !== undefined) {
+      if (!reapply.includes(version))
+        throw undecidedError(
+          `${file}: after a restore, the records do not show whether ${doubtful.action.keyspace} has this migration already. Run it with --reapply ${[...reapply, version].join()}, or record it as applied with --mark-applied ${[...markApplied, version].join()}`,
+        );
+      const known = isIntact ? found?.record : rewind(found);
+      const record = {
+        version,
+        started_at: now,
+        done: [],
+        effects: [],
+        ...known,
+        file,
+        accepted: restoredAt,
+      };
+      return { ...run, record };
     }
     if (isIntact) return run;
     if (found.impact === 'undone' || reapply.includes(version))
@@ -95,6 +101,25 @@ export function planRuns(
       `${file}: a restore ${verb}: ${places}. Run them again with --reapply ${[...reapply, version].join()}, or ${alternative}`,
     );
   });
+  // Only the last decision ends the doubt, so that an interrupted run asks about the remaining migrations again.
+  const last = runs.findLast(({ migration: { version } }) => [...reapply, ...markApplied].includes(version));
+  return runs.map((run) =>
+    run === last && run.record !== undefined
+      ? { ...run, record: { ...run.record, settled: restoredAt } }
+      : run,
+  );
+}
+
+/** The first statement that has to run according to the records, although its keyspace may have its effect already. */
+export function findDoubtfulStep(
+  { steps }: Migration,
+  found: Assessment | undefined,
+  undecided: History['undecided'],
+): Step | undefined {
+  const { done = [], accepted = 0 } = found?.record ?? {};
+  return steps
+    .slice(found?.impact === 'undone' ? 0 : done.length)
+    .find(({ action }) => (undecided.get(action.keyspace) ?? 0) > accepted);
 }
 
 function undecidedError(detail: string): HoldfastError {
@@ -126,6 +151,7 @@ function toMarked(
     file,
     started_at: now,
     earlier: found?.record.earlier,
+    settled: found?.record.settled,
     done: steps.map(({ digest }) => digest),
     effects,
   };

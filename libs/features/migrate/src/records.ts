@@ -1,7 +1,14 @@
 import type { Client } from '@holdfast/client';
 import { hasCode, HoldfastError, badRequest } from '@holdfast/wire';
 import type { MigrationRecord } from './history.ts';
-import { assess, type Assessment, findUnrecordedStates, type Impact, stamp } from './restore-impact.ts';
+import {
+  assess,
+  type Assessment,
+  findAheadOfRecords,
+  findUnrecordedStates,
+  type Impact,
+  stamp,
+} from './restore-impact.ts';
 
 /** The keys of the records begin with it, so that the keyspace can have other rows. */
 export const RECORD_PREFIX = 'migration/';
@@ -13,8 +20,8 @@ export interface History {
   readonly revisions: ReadonlyMap<number, number>;
   /** The revision of the latest restore of any keyspace; 0: none. */
   readonly restoredAt: number;
-  /** The keyspaces of {@link findUnrecordedStates} about which no operator has decided yet. */
-  readonly undecided: ReadonlySet<string>;
+  /** The keyspaces that can have unrecorded migrations, each with the revision of the restore that is the cause. */
+  readonly undecided: ReadonlyMap<string, number>;
 }
 
 export interface RecordState {
@@ -63,14 +70,15 @@ async function toHistory(client: Client, keyspace: string, rows: readonly Row[])
     stamp(value, revision, revision > restoredAt ? revision : 1),
   );
   const unrecorded = findUnrecordedStates(restores, keyspace);
-  const decidedAt = records.reduce((latest, { accepted = 0 }) => Math.max(latest, accepted), 0);
+  const settledAt = records.reduce((latest, { settled = 0 }) => Math.max(latest, settled), 0);
+  const doubts = [...unrecorded, ...findAheadOfRecords(restores, keyspace)].sort(([, a], [, b]) => a - b);
   return {
     assessments: assess(
       records.sort((a, b) => a.version - b.version),
       restores,
       unrecorded,
     ),
-    undecided: new Set([...unrecorded].flatMap(([name, until]) => (until > decidedAt ? name : []))),
+    undecided: new Map(doubts.filter(([, until]) => until > settledAt)),
     revisions: new Map(rows.map(({ value, revision }) => [value.version, revision])),
     restoredAt: [...restores.values()].reduce((latest, all) => Math.max(latest, all.at(-1)?.until ?? 0), 0),
   };

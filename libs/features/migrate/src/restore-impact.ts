@@ -50,6 +50,28 @@ export function findUnrecordedStates(
 }
 
 /**
+ * The keyspaces that can have the effects of runs which the records have lost in a restore. Only a later rollback to the same or an
+ * earlier moment excludes that: between two rollbacks in the other order, a starting service can have migrated the keyspace again.
+ *
+ * @param own the name of the keyspace of the records
+ * @returns for each keyspace, the revision of the last such restore of the records
+ */
+export function findAheadOfRecords(
+  restores: ReadonlyMap<string, Restores>,
+  own: string,
+): ReadonlyMap<string, number> {
+  const covers = (ofData: Restores[number], ofRecords: Restores[number]): boolean =>
+    ofData.whole && ofData.after <= ofRecords.after && ofData.until >= ofRecords.until;
+  return new Map(
+    [...restores].flatMap(([name, all]) =>
+      (restores.get(own) ?? [])
+        .filter((ofRecords) => !all.some((ofData) => covers(ofData, ofRecords)))
+        .map(({ until }) => [name, until] as const),
+    ),
+  );
+}
+
+/**
  * @param records with all revisions filled in
  * @param restores by the names of the keyspaces
  * @param unrecorded see {@link findUnrecordedStates}
@@ -134,6 +156,7 @@ export function rewind({ record, intact }: Assessment): MigrationRecord {
     done: [],
     effects: [],
     accepted: record.accepted,
+    settled: record.settled,
     kept: Object.fromEntries([...ahead, ...kept]),
     earlier: [...earlier, ...effects.filter((_, i) => !intact.includes(i))].slice(-STATEMENTS_MAX),
   };

@@ -25,28 +25,32 @@ export async function listAffectedMigrations(
   const found = new Map<string, readonly Attention[]>();
   await each(names, KEYSPACES_AT_ONCE, async (name) => {
     const records = await retrying(world, signal, () => inspectRecords(world.client, name));
-    found.set(name, toAttention(name, records, name === restored.name ? restored.records : []));
+    found.set(name, toAttention(name, records, name === restored.name ? restored.records : undefined));
   });
   return names.flatMap((name) => found.get(name) ?? []);
 }
 
+/** @param before the records before the restore, if this is the restored keyspace */
 function toAttention(
   keyspace: string,
   records: readonly RecordState[],
-  before: readonly RecordState[],
+  before: readonly RecordState[] | undefined,
 ): readonly Attention[] {
-  const affected = records.filter(({ impact }) => impact !== 'intact');
-  const forgotten = before.filter(
-    ({ version, impact, isComplete, keyspaces }) =>
-      impact !== 'undone' &&
-      isComplete &&
-      keyspaces.some((name) => name !== keyspace) &&
-      !records.some((one) => one.version === version && one.isComplete),
-  );
-  if (affected.length + forgotten.length === 0) return [];
+  const isApplied = ({ impact, isComplete }: RecordState): boolean => impact === 'intact' && isComplete;
+  const isElsewhere = (name: string): boolean => name !== keyspace;
+  const isCurrent = (version: number): boolean =>
+    records.some((one) => one.version === version && isApplied(one));
+  const lost = (before ?? []).filter(({ version }) => !isCurrent(version));
+  const forgotten = lost.filter((one) => isApplied(one) && one.keyspaces.every(isElsewhere));
+  const repeated = lost.filter(({ impact }) => impact === 'undone');
+  const known = new Set([...forgotten, ...repeated].map(({ version }) => version));
+  const affected = records.filter(({ impact, version }) => impact !== 'intact' && !known.has(version));
+  const isBehind =
+    before !== undefined && [...before, ...records].some(({ keyspaces }) => keyspaces.some(isElsewhere));
+  if (affected.length === 0 && !isBehind) return [];
   const having = (wanted: RecordState['impact']) => affected.filter(({ impact }) => impact === wanted);
   const sentences = [
-    [having('undone'), 'Undone, and pending again:', 'Correct a faulty file first.'],
+    [[...having('undone'), ...repeated], 'Undone, and pending again:', 'Correct a faulty file first.'],
     [having('split'), 'Undone in only some statements:', 'The command repeats those.'],
     [
       having('mixed'),
@@ -66,13 +70,14 @@ function toAttention(
       ([some, state, advice]) =>
         `${state} ${some.map(({ file }) => JSON.stringify(file)).join(', ')}. ${advice}`,
     );
+  if (isBehind) problem.push('Migrations that the restored records lack run only after you confirm them.');
   return [
     {
       kind: 'migration',
-      problem: `The migrations that are recorded in ${keyspace} differ from the data. ${problem.join(' ')} Use the directory and the token of their application.`,
+      problem: `The migrations that are recorded in ${keyspace} can differ from the data. ${problem.join(' ')} Use the directory and the token of their application.`,
       command: formatCommand('holdfast migrate', [], {
         keyspace: keyspace === MIGRATIONS_KEYSPACE ? undefined : keyspace,
-        reapply: toNumbers(having('split')),
+        reapply: toNumbers([...having('split'), ...repeated]),
         // Marking a partial migration would skip its remaining statements, so `migrate` asks about it.
         'mark-applied': toNumbers([...having('mixed').filter(({ isComplete }) => isComplete), ...forgotten]),
       }),

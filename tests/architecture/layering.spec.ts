@@ -46,7 +46,7 @@ describe.each(folders)('%s', (folder) => {
 it('has a row in the documentation for every library, folder of a node, and decision', () => {
   const rows = (page: string): string[] =>
     Array.from(text(page).matchAll(/^\| (.+?) \|/gm), ([, first = '']) => first);
-  const overview = rows('docs/ARCHITECTURE.md').join();
+  const overview = globSync('libs/{,*/}README.md', { cwd: root }).flatMap(rows).join();
   const libraries = folders.filter((folder) => folder.startsWith('libs/')).map((folder) => basename(folder));
   const parts = globSync('**/*/', { cwd: join(root, 'libs/store/src') });
   expect([...libraries, ...parts].filter((name) => !overview.includes(`\`${name}\``))).toEqual([]);
@@ -57,7 +57,7 @@ it('has a row in the documentation for every library, folder of a node, and deci
 
 it('has every library in the map of groups, and imports from no later group', () => {
   const groups = Array.from(
-    text('libs/README.md').matchAll(/^\| `(\w+)` \| (.+?) \|/gm),
+    text('libs/README.md').matchAll(/^\| \[`(\w+)`\]\S+ \| (.+?) \|/gm),
     ([, group, names]) =>
       names
         .replaceAll('`', '')

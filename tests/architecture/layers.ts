@@ -1,6 +1,5 @@
 /**
- * Who may import whom, and what a core may never touch. The table is the one of `docs/ARCHITECTURE.md`; whatever it
- * does not name is forbidden.
+ * Who may import whom, and what a core may never touch. Whatever the table does not name is forbidden.
  */
 import ts from 'typescript';
 

@@ -61,7 +61,7 @@ const EVERY_LIB = libs(
 );
 
 export const LAYERS: Readonly<Record<string, Layer>> = {
-  'libs/base/io': { core: true, imports: ['@noble/hashes'] },
+  'libs/base/io': { core: true, imports: ['@noble/hashes', 'toad-cache'] },
   'libs/base/json': { core: true, imports: libs('io') },
   'libs/documents/schema': { core: true, imports: libs('io', 'json') },
   'libs/replication/raft': { core: true, imports: libs('io') },
@@ -139,8 +139,18 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   'libs/features/dynamodb': {
     imports: [
-      ...libs('io', 'json', 'wire', 'catalog', 'index', 'schema', 'transport', 'coordination', 'client'),
-      'big.js',
+      ...libs(
+        'io',
+        'json',
+        'wire',
+        'catalog',
+        'index',
+        'schema',
+        'expression',
+        'transport',
+        'coordination',
+        'client',
+      ),
       'zod',
     ],
     nodeUnder: 'src/',

@@ -3,6 +3,7 @@ import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { Auditor, createAccess, openCluster, SystemRecords, USAGE_WRITE_MS } from '@holdfast/access';
 import { Https } from '@holdfast/http';
+import { PeriodicTask } from '@holdfast/io';
 import { MetricsTokens, type Running, viewCluster } from '@holdfast/service';
 import { readIdentity } from '@holdfast/backup';
 import type { Logger } from '@holdfast/telemetry';
@@ -135,7 +136,11 @@ export async function startAdmin(
   https.attach(app.getHttpAdapter().getInstance());
   await app.listen(httpPort, httpHost);
   dashboard.start();
-  const usageTimer = setInterval(() => void usage.write(), USAGE_WRITE_MS);
+  const usageWrites = new PeriodicTask({
+    clock,
+    intervalMs: USAGE_WRITE_MS,
+    run: () => usage.write(),
+  }).start();
   log.info({ http: `${httpHost}:${httpPort}`, https: https.isEnabled, auth }, 'serving');
   return {
     async stop() {
@@ -148,7 +153,7 @@ export async function startAdmin(
       await jobs.close();
       for (const backupLog of backupLogs) await backupLog.close();
       await backups.close();
-      clearInterval(usageTimer);
+      usageWrites.close();
       await Promise.all([usage.write(), auditor.close()]);
       await cluster.close();
     },

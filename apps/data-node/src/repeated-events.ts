@@ -1,3 +1,5 @@
+import { LruMap } from '@holdfast/io';
+
 /** Shortest interval between two log lines about the same event, in milliseconds. */
 const INTERVAL_MS = 60_000;
 /** Events that are remembered. */
@@ -8,7 +10,7 @@ const EVENTS_MAX = 1000;
  * metrics count each one.
  */
 export class RepeatedEvents {
-  readonly #events = new Map<string, { sinceMs: number; omitted: number }>();
+  readonly #events = new LruMap<string, { sinceMs: number; omitted: number }>(EVENTS_MAX);
 
   /** Returns the number of equal events without a line since the last one; undefined when this one gets none, either. */
   omitted(event: string, nowMs: number): number | undefined {
@@ -17,7 +19,6 @@ export class RepeatedEvents {
       known.omitted++;
       return undefined;
     }
-    if (this.#events.size >= EVENTS_MAX) this.#events.clear();
     this.#events.set(event, { sinceMs: nowMs, omitted: 0 });
     return known?.omitted ?? 0;
   }

@@ -1,7 +1,7 @@
 import type { SystemRecords } from '@holdfast/access';
 import { shipLog } from '@holdfast/backup';
 import { LOG_SHIPPED_KEY } from '@holdfast/catalog';
-import { backoffCeilingMs, type Cancel, type Clock } from '@holdfast/io';
+import { backoffCeilingMs, type Clock, PeriodicTask } from '@holdfast/io';
 import type { Logger, Metric, MetricSource, MetricsText } from '@holdfast/telemetry';
 import { z } from 'zod';
 import type { Backups } from './backups.ts';
@@ -30,8 +30,7 @@ export class BackupLog implements MetricSource {
   /** Before the first segment, the lag counts from the start of this process. */
   #shippedMs: number;
   #shipping: { readonly abort: AbortController; readonly ended: Promise<void> } | undefined;
-  #cancel: Cancel | undefined;
-  #isClosed = false;
+  readonly #task: PeriodicTask;
   #failures = 0;
   /** In monotonic time. */
   #retryAtMs = 0;
@@ -39,7 +38,8 @@ export class BackupLog implements MetricSource {
   constructor(parts: BackupLogParts) {
     this.#parts = parts;
     this.#shippedMs = parts.clock.wallMs();
-    void this.#tick();
+    this.#task = new PeriodicTask({ clock: parts.clock, intervalMs: TICK_MS, run: () => this.#tick() });
+    this.#task.startNow();
   }
 
   addTo(metrics: MetricsText): void {
@@ -47,8 +47,7 @@ export class BackupLog implements MetricSource {
   }
 
   async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#cancel?.();
+    this.#task.close();
     this.#shipping?.abort.abort();
     await this.#shipping?.ended;
   }
@@ -60,14 +59,13 @@ export class BackupLog implements MetricSource {
       this.#shippedMs = shippedSchema.safeParse(shipped?.json).data?.shippedMs ?? this.#shippedMs;
       if (lease === undefined || lease.json === name) {
         await records.put(LEASE, name, { expect: lease?.revision ?? 'absent', ttlMs: LEASE_MS });
-        if (!this.#isClosed && clock.monotonicMs() >= this.#retryAtMs) this.#shipping ??= this.#ship();
+        if (!this.#task.isClosed && clock.monotonicMs() >= this.#retryAtMs) this.#shipping ??= this.#ship();
       } else {
         this.#shipping?.abort.abort();
       }
     } catch {
       // The cluster is away, or another process was faster. Two owners for a while do no harm.
     }
-    if (!this.#isClosed) this.#cancel = clock.schedule(TICK_MS, () => void this.#tick());
   }
 
   /** After an error, a later tick starts it again. */

@@ -6,7 +6,7 @@ import {
   type SystemRecords,
 } from '@holdfast/access';
 import type { JobSchedules, ReceivedMessage, ScheduleDefinition, ScheduleInfo } from '@holdfast/coordination';
-import { asError, type Clock } from '@holdfast/io';
+import { type Clock, PeriodicTask } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import { hasCode, HoldfastError } from '@holdfast/wire';
 import type { Jobs } from './jobs.ts';
@@ -46,12 +46,25 @@ interface Parts {
 export class ScheduledJobs {
   readonly #parts: Parts;
   readonly #closing = new AbortController();
-  /** Ends the current pause of the worker, or else prevents the next one. */
-  #wakeUp = Promise.withResolvers<void>();
+  readonly #task: PeriodicTask;
 
   constructor(parts: Parts) {
     this.#parts = parts;
-    void this.#work();
+    // Consecutive failures with the same reason are logged once.
+    let loggedReason = '';
+    this.#task = new PeriodicTask({
+      clock: parts.clock,
+      intervalMs: (failures) => (failures > 0 ? RETRY_DELAY_MS : WAIT_MS),
+      run: async () => {
+        await this.#receive();
+        loggedReason = '';
+      },
+      failed({ message: reason }) {
+        if (reason !== loggedReason) parts.log.warn({ reason }, 'scheduled jobs cannot be started now');
+        loggedReason = reason;
+      },
+    });
+    this.#task.startNow();
   }
 
   /** Those that the caller can see, by name. */
@@ -80,7 +93,7 @@ export class ScheduledJobs {
       { cron, timeZone, body: JSON.stringify({ kind, parameters }) },
       key.owner,
     );
-    this.#wakeUp.resolve();
+    this.#task.wake();
     return this.#describe(schedule);
   }
 
@@ -98,7 +111,7 @@ export class ScheduledJobs {
   /** An occurrence that it has not acknowledged returns to the queue. */
   close(): void {
     this.#closing.abort();
-    this.#wakeUp.resolve();
+    this.#task.close();
   }
 
   #permit(caller: Caller, schedule: ScheduleInfo): void {
@@ -111,31 +124,13 @@ export class ScheduledJobs {
     return { ...schedule, ...toTemplate(schedule), lastJob: last?.json as LastJob | undefined };
   }
 
-  async #work(): Promise<void> {
-    const { schedules, log } = this.#parts;
-    const { signal } = this.#closing;
-    for (let failure = ''; !signal.aborted;) {
-      try {
-        const messages = await schedules.receive(WAIT_MS, signal);
-        const bySchedule = Map.groupBy(messages ?? [], ({ schedule = '' }) => schedule);
-        await Promise.all(Array.from(bySchedule, ([name, own]) => this.#handle(name, own)));
-        failure = '';
-        if (messages === undefined) await this.#pause(WAIT_MS);
-      } catch (error) {
-        const reason = asError(error).message;
-        if (!signal.aborted && reason !== failure)
-          log.warn({ reason }, 'scheduled jobs cannot be started now');
-        failure = reason;
-        await this.#pause(RETRY_DELAY_MS);
-      }
-    }
-  }
-
-  async #pause(ms: number): Promise<void> {
-    const cancel = this.#parts.clock.schedule(ms, this.#wakeUp.resolve);
-    await this.#wakeUp.promise;
-    cancel();
-    this.#wakeUp = Promise.withResolvers();
+  async #receive(): Promise<void> {
+    const messages = await this.#parts.schedules.receive(WAIT_MS, this.#closing.signal);
+    if (messages === undefined) return;
+    const bySchedule = Map.groupBy(messages, ({ schedule = '' }) => schedule);
+    await Promise.all(Array.from(bySchedule, ([name, own]) => this.#handle(name, own)));
+    // The queue exists, so the next request can wait in it.
+    this.#task.wake();
   }
 
   async #handle(name: string, messages: readonly ReceivedMessage[]): Promise<void> {

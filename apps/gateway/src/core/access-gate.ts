@@ -1,5 +1,5 @@
 import { actAsCaller, addTokenGate, auditProblems, type Caller, refuse } from '@holdfast/access';
-import type { Cancel, Clock, AdmissionRequest, AdmissionQueue } from '@holdfast/io';
+import { type AdmissionQueue, type AdmissionRequest, type Clock, PeriodicTask } from '@holdfast/io';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { HoldfastError } from '@holdfast/wire';
 import { extendRouteConfig, type HttpRequests, type RouteInputs, toAnsweredRequest } from '@holdfast/http';
@@ -120,16 +120,13 @@ export function isRenewal({ method, url }: Pick<FastifyRequest, 'method' | 'url'
 }
 
 function tickExchanges(fastify: FastifyInstance, exchanges: Exchanges, clock: Pick<Clock, 'schedule'>): void {
-  let cancel: Cancel;
-  const schedule = (): void => {
-    cancel = clock.schedule(EXCHANGES_TICK_MS, () => {
-      schedule();
-      exchanges.tick();
-    });
-  };
-  schedule();
+  const ticks = new PeriodicTask({
+    clock,
+    intervalMs: EXCHANGES_TICK_MS,
+    run: () => exchanges.tick(),
+  }).start();
   fastify.addHook('onClose', (_fastify, done) => {
-    cancel();
+    ticks.close();
     done();
   });
 }

@@ -55,7 +55,9 @@ export { BLOOM_LINE_BYTES } from './fill-bloom.ts';
 export { type Kernels, pureKernels } from './kernels.ts';
 export { intersection, isWithin, overlaps, type KeyInterval } from './key-interval.ts';
 export { compareToBound, KEYSPACE_ID_BYTES } from './key-order.ts';
+export { KeyedMutex } from './keyed-mutex.ts';
 export { Latencies, type LatencyBucket } from './latencies.ts';
+export { LruMap } from './lru-map.ts';
 export type { MachineLoad } from './machine-load.ts';
 export {
   type Address,
@@ -74,6 +76,7 @@ export {
   transferable,
   type Transferable,
 } from './ownership.ts';
+export { PeriodicTask } from './periodic-task.ts';
 export { Prng, type Random, randomChance, randomFraction, randomInteger, randomPick } from './random.ts';
 export { SHA256_BYTES, sha256Over } from './sha256.ts';
 export { briefBytes, Slab } from './slab.ts';

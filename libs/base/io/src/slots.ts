@@ -1,4 +1,4 @@
-/** Runs a limited number of tasks at a time. The others wait in order of arrival. */
+/** Runs a limited number of tasks at a time. The others wait in order of arrival. With one slot, it is a mutex. */
 export class Slots {
   readonly #waiting: (() => void)[] = [];
   #free: number;

@@ -1,4 +1,13 @@
 export {
+  compareDecimals,
+  type DecimalDigits,
+  formatDecimal,
+  isMultiple,
+  parseDecimal,
+  readDecimal,
+  readShortNumber,
+} from './decimal-digits.ts';
+export {
   hasBigintJson,
   mayHaveLongNumber,
   parseExactJson,

@@ -78,6 +78,7 @@ export {
   multiply,
   negate,
   type Numeric,
+  numericText,
   parseNumeric,
 } from './value/decimal.ts';
 export { isArray, listElements, visitElements } from './value/elements.ts';

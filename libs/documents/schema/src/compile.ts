@@ -1,6 +1,12 @@
 import { keyText } from '@holdfast/io';
-import { Char, findJsonProblem, skipSpace } from '@holdfast/json';
-import { type Decimal, readDecimal } from './decimal.ts';
+import {
+  Char,
+  type DecimalDigits,
+  findJsonProblem,
+  readDecimal,
+  readShortNumber,
+  skipSpace,
+} from '@holdfast/json';
 import { FORMATS } from './formats.ts';
 import {
   canonicalize,
@@ -235,9 +241,12 @@ class Compiler {
       case 'exclusiveMinimum':
       case 'exclusiveMaximum': {
         const [direction, isExclusive, words] = BOUNDS[keyword];
+        const limit = this.#readNumber(site);
+        const shortLimit =
+          limit.sign === 0 ? 0 : readShortNumber(this.#json, site.at, findEnd(this.#json, site.at));
         node.bounds = [
           ...node.bounds,
-          { ...requiring(`be ${words}`), limit: this.#readNumber(site), direction, isExclusive },
+          { ...requiring(`be ${words}`), limit, shortLimit, direction, isExclusive },
         ];
         return true;
       }
@@ -450,7 +459,7 @@ class Compiler {
     return readString(this.#json, site.at);
   }
 
-  #readNumber(site: Site): Decimal {
+  #readNumber(site: Site): DecimalDigits {
     this.#expect(site, JsonType.number, 'a number');
     return readDecimal(this.#json, site.at, findEnd(this.#json, site.at));
   }

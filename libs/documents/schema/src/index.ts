@@ -16,4 +16,3 @@ export {
   PARTITION_KEY_BYTES_MAX,
   SORT_KEY_BYTES_MAX,
 } from './key-rule.ts';
-export { type Decimal, formatDecimal } from './decimal.ts';

@@ -3,6 +3,7 @@ import { decodeUtf8, keyText } from '@holdfast/io';
 import {
   Char,
   nextItem,
+  readDecimal,
   skipColon,
   skipComma,
   skipSpace,
@@ -10,7 +11,6 @@ import {
   skipValue,
   unescapeString,
 } from '@holdfast/json';
-import { readDecimal } from './decimal.ts';
 import type { Meter } from './meter.ts';
 
 /** The steps to create a string or an entry of a collection, beyond those for its bytes. */

@@ -3,8 +3,7 @@
  * that. So the rows of a partition are adjacent and in the order of their sort keys, and grants for prefixes apply to them.
  */
 import { base64Url, decodeUtf8, equalBytes, pureKernels, utf8 } from '@holdfast/io';
-import { Char, isDigit, skipSpace } from '@holdfast/json';
-import { type Decimal, formatDecimal, readDecimal } from './decimal.ts';
+import { Char, formatDecimal, isDigit, parseDecimal, readDecimal, skipSpace } from '@holdfast/json';
 import { findEnd, ITEM_STEPS, listMembers, readBytes, toSegment } from './json-text.ts';
 import type { Meter } from './meter.ts';
 
@@ -37,7 +36,9 @@ const TYPE_NAMES = { S: 'a string', N: 'a number of DynamoDB', B: `{"${HEX_MEMBE
 /** The beginning of the keys of all rows with this partition key. It has no slash. */
 export function formatPartitionKey({ type, text: content }: KeyValue): string {
   const text =
-    type === 'N' ? formatDecimal(toDecimal(content)) : content.replaceAll('%', '%25').replaceAll('/', '%2F');
+    type === 'N'
+      ? formatDecimal(parseDecimal(content))
+      : content.replaceAll('%', '%25').replaceAll('/', '%2F');
   if (text.length <= PARTITION_TEXT_BYTES / 3 || utf8(text).length <= PARTITION_TEXT_BYTES) return text;
   return `${text.slice(0, KEPT_CHARS).toWellFormed()}%#${base64Url(pureKernels.sha256(utf8(text)))}`;
 }
@@ -48,7 +49,7 @@ export function formatPartitionKey({ type, text: content }: KeyValue): string {
  */
 export function formatSortKey({ type, text }: KeyValue): string {
   if (type !== 'N') return text;
-  const { sign, digits, exponent } = toDecimal(text);
+  const { sign, digits, exponent } = parseDecimal(text);
   const power = digits.length + exponent - 1;
   if (sign >= 0) return sign === 0 ? 'o' : `p${500 + power}.${digits}`;
   return `n${500 - power}.${digits.replaceAll(/\d/g, (digit) => String(9 - Number(digit)))}~`;
@@ -113,8 +114,4 @@ function readKeyText(
   if (members.length !== 1 || decodeUtf8(readBytes(json, members[0].nameAt)) !== HEX_MEMBER) return undefined;
   const hex = readKeyText(json, members[0].at, 'S', 2 * bytesMax);
   return hex !== undefined && /^(?:[0-9a-f]{2})+$/.test(hex) ? hex : undefined;
-}
-
-function toDecimal(text: string): Decimal {
-  return readDecimal(utf8(text), 0, text.length);
 }

@@ -1,5 +1,4 @@
-import { Char } from '@holdfast/json';
-import type { Decimal } from './decimal.ts';
+import { Char, type DecimalDigits } from '@holdfast/json';
 import type { Pattern } from './pattern/pattern.ts';
 import type { StringTable } from './string-table.ts';
 
@@ -48,7 +47,9 @@ export function createSize(): Size {
 }
 
 export interface Bound extends Rule {
-  readonly limit: Decimal;
+  readonly limit: DecimalDigits;
+  /** The limit as `readShortNumber` returns it. */
+  readonly shortLimit: number;
   /** 1 for a minimum, and -1 for a maximum. */
   readonly direction: number;
   readonly isExclusive: boolean;
@@ -115,7 +116,7 @@ export class SchemaNode {
   typeRule: Rule = NO_RULE;
   values: readonly Values[] = [];
   bounds: readonly Bound[] = [];
-  multipleOf: (Rule & { readonly divisor: Decimal }) | undefined;
+  multipleOf: (Rule & { readonly divisor: DecimalDigits }) | undefined;
   length: Size | undefined;
   /** `pattern`, and a `format` that is checked. */
   patterns: readonly (Rule & { readonly pattern: Pattern })[] = [];

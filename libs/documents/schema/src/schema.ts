@@ -1,4 +1,4 @@
-import { equalBytes, utf8 } from '@holdfast/io';
+import { equalBytes, LruMap, utf8 } from '@holdfast/io';
 import { findJsonProblem, isPlainJson, skipSpace } from '@holdfast/json';
 import { compileDefinition, type SchemaDefinition } from './definition.ts';
 import { findName, findPointer, findRepeatedName, toSegment } from './json-text.ts';
@@ -29,7 +29,7 @@ export interface Verdict {
 const WRAPPERS = ['$packed', '$map'];
 /** Compiled schemas that a process keeps for their next users, such as other ranges of the same keyspace. */
 const RECENT_SCHEMAS = 64;
-const recent = new Map<string, Schema>();
+const recent = new LruMap<string, Schema>(RECENT_SCHEMAS);
 
 /**
  * A compiled JSON Schema of draft 2020-12. Its verdicts and their steps depend only on the definition and the document. Replicas
@@ -44,9 +44,7 @@ export class Schema {
   static compile(definition: SchemaDefinition): Schema {
     const name = JSON.stringify([definition.unicode, definition.key]) + definition.text;
     const schema = recent.get(name) ?? new Schema(definition);
-    recent.delete(name);
     recent.set(name, schema);
-    if (recent.size > RECENT_SCHEMAS) recent.delete(recent.keys().next().value ?? '');
     return schema;
   }
 

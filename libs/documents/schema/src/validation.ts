@@ -1,5 +1,16 @@
-import { Char, skipColon, skipComma, skipPlain, skipString, unescapeString } from '@holdfast/json';
-import { compareDecimals, type Decimal, isMultiple, readDecimal, readShortNumber } from './decimal.ts';
+import {
+  Char,
+  compareDecimals,
+  type DecimalDigits,
+  isMultiple,
+  readDecimal,
+  readShortNumber,
+  skipColon,
+  skipComma,
+  skipPlain,
+  skipString,
+  unescapeString,
+} from '@holdfast/json';
 import {
   canonicalize,
   findEnd,
@@ -127,11 +138,11 @@ export class Validation {
     const needsInteger = (node.types & JsonType.number) === JsonType.integer;
     if (!needsInteger && node.bounds.length === 0 && node.multipleOf === undefined) return end;
     const short = readShortNumber(this.#json, at, end);
-    let exact: Decimal | undefined;
+    let exact: DecimalDigits | undefined;
     if (needsInteger && !Number.isInteger(short) && (exact = this.#readDecimal(at, end)).exponent < 0)
       return this.#fail(at, node.typeRule);
     for (const bound of node.bounds) {
-      let order = short - bound.limit.short;
+      let order = short - bound.shortLimit;
       // A short number is below 10^15, so the sign of a much larger limit decides.
       if (
         Number.isNaN(order) &&
@@ -334,7 +345,7 @@ export class Validation {
     return (size >= min && size <= max) || this.#fail(at, size < min ? minRule : maxRule) >= 0;
   }
 
-  #readDecimal(at: number, end: number): Decimal {
+  #readDecimal(at: number, end: number): DecimalDigits {
     this.#meter.charge(2 * ITEM_STEPS + end - at);
     return readDecimal(this.#json, at, end);
   }

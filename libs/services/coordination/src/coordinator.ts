@@ -91,7 +91,7 @@ export class Coordinator implements Coordination {
     this.ownedProducers = new OwnedProducers(transport, keyspaces);
     this.#feeds = new Feeds(this.#directory, schemas, audit);
     this.#leases = new Leases(this.#directory);
-    this.#locks = new Locks(this.#directory, this.#leases, random);
+    this.#locks = new Locks(this.#directory, this.#leases, transport.clock, random);
     this.#queues = new Queues(transport, this.#directory, random);
     this.#rateLimits = new RateLimits(this.#directory);
     this.#schedules = new Schedules(this.#directory, audit);

@@ -1,4 +1,4 @@
-import type { Clock } from '@holdfast/io';
+import { type Clock, PeriodicTask } from '@holdfast/io';
 
 /** How often a node checks whether it is responsible, in milliseconds. */
 const CHECK_MS = 250;
@@ -24,17 +24,16 @@ export function runWhile<Connection extends { close(): unknown }, Work extends {
     [connection, work] = [undefined, undefined];
   };
   const check = (): void => {
-    cancel = clock.schedule(CHECK_MS, check);
     if (isResponsible()) work ??= start((connection = connect()));
     else stop();
   };
-  let cancel = clock.schedule(CHECK_MS, check);
+  const checks = new PeriodicTask({ clock, intervalMs: CHECK_MS, run: check }).start();
   return {
     get work() {
       return work;
     },
     close() {
-      cancel();
+      checks.close();
       stop();
     },
   };

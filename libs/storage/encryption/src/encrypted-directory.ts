@@ -7,6 +7,7 @@ import {
   type DiskFile,
   type DiskLock,
   parentDirectory,
+  Slots,
 } from '@holdfast/io';
 import { EncryptedDisk, type OpenMode } from './encrypted-disk.ts';
 import { readHeader, rewrapHeader } from './file-header.ts';
@@ -64,8 +65,8 @@ export class EncryptedDirectory extends EncryptedDisk {
   readonly #options: EncryptedDirectoryOptions;
   #outdated = new Map<string, OutdatedFile>();
   readonly #handles = new Set<PlaintextFile>();
-  /** The last operation on the name of an outdated file. They run one at a time. */
-  #naming: Promise<unknown> = Promise.resolve();
+  /** Serializes the operations on the names of outdated files. */
+  readonly #nameMutex = new Slots(1);
   #converting: Promise<void> | undefined;
   #isLocked = false;
   #endPause: (() => void) | undefined;
@@ -127,7 +128,7 @@ export class EncryptedDirectory extends EncryptedDisk {
 
   override open(path: string, create: OpenMode): Promise<DiskFile> {
     if (!this.#outdated.has(path)) return super.open(path, create);
-    return this.#inTurn(async () => {
+    return this.#nameMutex.run(async () => {
       const file = await super.open(path, create);
       if (file instanceof PlaintextFile) {
         this.#handles.add(file);
@@ -139,7 +140,7 @@ export class EncryptedDirectory extends EncryptedDisk {
 
   override link(existing: string, path: string): Promise<void> {
     if (!this.#outdated.has(existing)) return super.link(existing, path);
-    return this.#inTurn(async () => {
+    return this.#nameMutex.run(async () => {
       const file = this.#outdated.get(existing);
       await super.link(existing, path);
       if (file !== undefined) this.#outdated.set(path, { ...file });
@@ -154,7 +155,7 @@ export class EncryptedDirectory extends EncryptedDisk {
 
   override remove(path: string): Promise<void> {
     if (!this.#outdated.has(path)) return super.remove(path);
-    return this.#inTurn(async () => {
+    return this.#nameMutex.run(async () => {
       await super.remove(path);
       // Their content stays that of the removed file, also when another one gets its name.
       for (const handle of this.#handles) if (handle.path === path) this.#handles.delete(handle);
@@ -198,7 +199,7 @@ export class EncryptedDirectory extends EncryptedDisk {
           await this.#convert(path, file, this.#options.bytesPerSecond);
         } catch (error) {
           // A file that was removed meanwhile needs nothing.
-          if (!(await this.#inTurn(() => Promise.resolve(this.#outdated.has(path))))) continue;
+          if (!(await this.#nameMutex.run(() => Promise.resolve(this.#outdated.has(path))))) continue;
           this.#error = asError(error).message;
           hasFailed = true;
         }
@@ -210,7 +211,7 @@ export class EncryptedDirectory extends EncryptedDisk {
 
   #convert(path: string, file: OutdatedFile, bytesPerSecond: number): Promise<void> {
     return file.kind === 'header'
-      ? this.#inTurn(() => this.#rewrap(path))
+      ? this.#nameMutex.run(() => this.#rewrap(path))
       : this.#encrypt(path, file, bytesPerSecond);
   }
 
@@ -232,7 +233,7 @@ export class EncryptedDirectory extends EncryptedDisk {
     const copy = path + COPY_SUFFIX;
     try {
       if (await this.#copy(path, copy, bytesPerSecond))
-        await this.#inTurn(() => this.#replace(path, file, copy));
+        await this.#nameMutex.run(() => this.#replace(path, file, copy));
     } finally {
       // It is missing after a success. If it stays, the next attempt overwrites it.
       await super.remove(copy).catch(() => undefined);
@@ -276,12 +277,6 @@ export class EncryptedDirectory extends EncryptedDisk {
       this.#handles.delete(handle);
     }
     this.#outdated.delete(path);
-  }
-
-  #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    const result = this.#naming.then(work);
-    this.#naming = result.catch(() => undefined);
-    return result;
   }
 
   #pause(delayMs: number): Promise<void> {

@@ -1,4 +1,5 @@
 import type { SystemRecords } from '@holdfast/access';
+import { Slots } from '@holdfast/io';
 import type { JobRecord } from './job-record.ts';
 import {
   jobKey,
@@ -31,7 +32,7 @@ export class JobClaim {
   readonly #leaseMs: number;
   #stored: StoredJob;
   #leaseRevision: number;
-  #last: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Slots(1);
 
   constructor(records: SystemRecords, leaseMs: number, claimed: StoredJob) {
     this.#records = records;
@@ -47,18 +48,12 @@ export class JobClaim {
 
   /** Renews the lease, and changes the job if `rule` returns another one. @throws ClaimLostError, HoldfastError */
   update(rule: Rule = asIs): Promise<JobRecord> {
-    return this.#inTurn(() => this.#change(rule, false));
+    return this.#mutex.run(() => this.#change(rule, false));
   }
 
   /** Changes the job and releases the lease. @throws ClaimLostError, HoldfastError */
   end(rule: Rule): Promise<JobRecord> {
-    return this.#inTurn(() => this.#change(rule, true));
-  }
-
-  #inTurn(change: () => Promise<JobRecord>): Promise<JobRecord> {
-    const changed = this.#last.then(change, change);
-    this.#last = changed;
-    return changed;
+    return this.#mutex.run(() => this.#change(rule, true));
   }
 
   async #change(rule: Rule, ends: boolean): Promise<JobRecord> {

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { Owners } from '@holdfast/access';
-import { asError, type Cancel, type Clock } from '@holdfast/io';
+import { type Clock, PeriodicTask } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import type { JobQueue } from '../queue/job-queue.ts';
 import { orphaned } from '../record/job-changes.ts';
@@ -33,23 +33,32 @@ export interface JobFeederParts {
  */
 export class JobFeeder {
   readonly #parts: JobFeederParts;
-  #timer: Cancel | undefined;
+  readonly #task: PeriodicTask;
   /** The tenants with open jobs, in the order in which this process last began one of them. */
   #served: readonly string[] = [];
-  #isPolling = false;
-  #isRequested = false;
-  #isClosed = false;
-  /** Reason of the last failed attempt, which is logged once; empty after a success. */
-  #failure = '';
 
   constructor(parts: JobFeederParts) {
     this.#parts = parts;
+    let nextMs = 0;
+    // Consecutive failures with the same reason are logged once.
+    let loggedReason = '';
+    this.#task = new PeriodicTask({
+      clock: parts.clock,
+      intervalMs: (failures) => (failures > 0 ? RETRY_DELAY_MS : nextMs),
+      run: async () => {
+        nextMs = await this.#feed();
+        loggedReason = '';
+      },
+      failed({ message: reason }) {
+        if (reason !== loggedReason) parts.log.warn({ reason }, 'jobs cannot be read now');
+        loggedReason = reason;
+      },
+    });
   }
 
   /** Checks immediately, after a change. */
   wake(): void {
-    this.#isRequested = true;
-    if (!this.#isPolling) this.#schedulePoll(0);
+    this.#task.wake();
   }
 
   /** Sends the tenant of a job to the end of the line. */
@@ -60,31 +69,7 @@ export class JobFeeder {
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#timer?.();
-  }
-
-  #schedulePoll(delayMs: number): void {
-    this.#timer?.();
-    if (!this.#isClosed) this.#timer = this.#parts.clock.schedule(delayMs, () => void this.#poll());
-  }
-
-  async #poll(): Promise<void> {
-    this.#isPolling = true;
-    this.#isRequested = false;
-    let nextMs = RETRY_DELAY_MS;
-    try {
-      nextMs = await this.#feed();
-      this.#failure = '';
-    } catch (error) {
-      const reason = asError(error).message;
-      if (!this.#isClosed && reason !== this.#failure)
-        this.#parts.log.warn({ reason }, 'jobs cannot be read now');
-      this.#failure = reason;
-    } finally {
-      this.#isPolling = false;
-    }
-    this.#schedulePoll(this.#isRequested ? 0 : nextMs);
+    this.#task.close();
   }
 
   /** @returns milliseconds until the next check */

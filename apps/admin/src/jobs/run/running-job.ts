@@ -1,4 +1,4 @@
-import type { Cancel, Clock } from '@holdfast/io';
+import { type Clock, PeriodicTask } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
 import { ClaimLostError, type JobClaim } from '../record/job-claim.ts';
@@ -30,14 +30,18 @@ export class RunningJob {
   #progress: JobProgress | undefined;
   #isChanged = false;
   #renewedAtMs: number;
-  #timer: Cancel | undefined;
+  readonly #task: PeriodicTask;
   #stopped: StopReason | undefined;
   #updating = false;
 
   constructor(parts: RunningJobParts) {
     this.#parts = parts;
     this.#renewedAtMs = parts.claimedAtMs;
-    this.#schedule();
+    this.#task = new PeriodicTask({
+      clock: parts.clock,
+      intervalMs: Math.min(PROGRESS_MS, parts.leaseMs / 3),
+      run: () => this.#tick(),
+    }).start();
   }
 
   get signal(): AbortSignal {
@@ -76,8 +80,7 @@ export class RunningJob {
 
   /** The job has ended: stops the renewals. */
   close(): void {
-    this.#timer?.();
-    this.#timer = undefined;
+    this.#task.close();
   }
 
   /** The record with the last progress. */
@@ -85,16 +88,13 @@ export class RunningJob {
     return this.#progress === undefined ? job : { ...job, progress: this.#progress };
   }
 
-  #schedule(): void {
+  #tick(): void {
     const { clock, leaseMs } = this.#parts;
-    this.#timer = clock.schedule(Math.min(PROGRESS_MS, leaseMs / 3), () => {
-      this.#schedule();
-      this.#parts.onTick?.();
-      const ageMs = clock.monotonicMs() - this.#renewedAtMs;
-      // Also while a renewal is in progress: its response can take longer than the lease.
-      if (ageMs >= leaseMs) this.stop('lost');
-      else if ((ageMs >= leaseMs / 3 || this.#isChanged) && !this.#updating) void this.#renew();
-    });
+    this.#parts.onTick?.();
+    const ageMs = clock.monotonicMs() - this.#renewedAtMs;
+    // Also while a renewal is in progress: its response can take longer than the lease.
+    if (ageMs >= leaseMs) this.stop('lost');
+    else if ((ageMs >= leaseMs / 3 || this.#isChanged) && !this.#updating) void this.#renew();
   }
 
   async #renew(): Promise<void> {

@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { type Rewrapped, SystemRecords, type WrappingKeys } from '@holdfast/access';
 import { companionName, keyspaceRecordKey, WEBHOOK_CHANGES_KEY, WEBHOOK_PREFIX } from '@holdfast/catalog';
 import type { CallOptions } from '@holdfast/client';
-import { type Clock, type KeyspaceId, keyspaceId, keyText } from '@holdfast/io';
+import { type Clock, type KeyspaceId, keyspaceId, keyText, Slots } from '@holdfast/io';
 import { badRequest, HoldfastError, keyspaceNotFound } from '@holdfast/wire';
 import type { StoreClient } from '../store-client.ts';
 import {
@@ -20,7 +20,7 @@ const SECRET_BYTES = 48;
 /** How often a change is tried while other changes of webhooks get in between. */
 const ATTEMPTS_MAX = 8;
 /** How long a change without a deadline waits for earlier ones, in milliseconds. */
-const TURN_MS_DEFAULT = 10_000;
+const MUTEX_WAIT_MS_DEFAULT = 10_000;
 
 export interface QueueName {
   readonly keyspace: string;
@@ -48,7 +48,7 @@ export class WebhookStore {
   readonly #keyspaces: StoreClient['keyspaceAdmin'];
   readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
   readonly #keys: WrappingKeys;
-  #lastChange: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Slots(1);
 
   constructor(
     client: Pick<StoreClient, 'execute' | 'keyspaceAdmin'>,
@@ -186,13 +186,11 @@ export class WebhookStore {
     options: CallOptions,
     decide: (known: WebhookRecord | undefined) => R | Promise<R>,
   ): Promise<R> {
-    const endsAtMs = this.#clock.monotonicMs() + (options.deadlineMs ?? TURN_MS_DEFAULT);
-    const changed = this.#lastChange.then(() => {
+    const endsAtMs = this.#clock.monotonicMs() + (options.deadlineMs ?? MUTEX_WAIT_MS_DEFAULT);
+    return this.#mutex.run(() => {
       if (this.#clock.monotonicMs() > endsAtMs) throw othersAreChanged();
       return this.#commit(key, options, decide);
     });
-    this.#lastChange = changed.catch(() => undefined);
-    return changed;
   }
 
   async #commit<R extends WebhookRecord | undefined>(

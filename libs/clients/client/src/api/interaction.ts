@@ -2,25 +2,26 @@ import {
   type Cancel,
   compareBytes,
   EMPTY_BYTES,
+  fullJitterMs,
+  type KeyedMutex,
   type Random,
   type Revision,
-  fullJitterMs,
 } from '@holdfast/io';
 import type { StatementRunner } from '@holdfast/query';
 import {
+  type CallOptions,
   capture,
-  ConflictQueues,
+  createRetryMutex,
   type Delivery,
+  execute,
   type Fence,
+  type Key,
+  keyBytes,
   type Operation,
   type OpResult,
   type RequestedCheck,
   type RequestedStep,
   type Transport,
-  type Key,
-  keyBytes,
-  type CallOptions,
-  execute,
 } from '@holdfast/transport';
 import {
   badRequest,
@@ -280,13 +281,13 @@ export class InteractiveTransactions {
   readonly #transport: Transport;
   readonly #random: Random;
   readonly #statements: StatementRunner;
-  readonly #queues: ConflictQueues;
+  readonly #retryMutex: KeyedMutex;
 
   constructor(transport: Transport, random: Random, statements: StatementRunner) {
     this.#statements = statements;
     this.#transport = transport;
     this.#random = random;
-    this.#queues = new ConflictQueues(transport.clock);
+    this.#retryMutex = createRetryMutex(transport.clock);
   }
 
   /** Runs `perform` until what it has read is still current when its writes are applied. See {@link Client.transaction}. */
@@ -297,7 +298,7 @@ export class InteractiveTransactions {
     const endsAtMs =
       clock.monotonicMs() + (options.deadlineMs ?? TRANSACTION_DEADLINES * transport.deadlineMs);
     let conflict: Conflict | undefined;
-    let endTurn: Cancel | undefined;
+    let releaseMutex: Cancel | undefined;
     for (let attempts = 1; ; attempts++) {
       const beganMs = clock.monotonicMs();
       const attempt = new Attempt(transport, endsAtMs, options);
@@ -323,7 +324,7 @@ export class InteractiveTransactions {
         conflict = { cause: error };
       } finally {
         attempt.isOver = true;
-        endTurn?.();
+        releaseMutex?.();
       }
       if (conflict.current === undefined || current !== undefined) {
         // A commit that is still under way at the deadline has an unknown outcome, so no attempt begins just before it.
@@ -339,12 +340,12 @@ export class InteractiveTransactions {
         await unlessAborted<void>(options.signal, (done) => clock.schedule(delayMs, done));
         const { key } = conflict;
         if (key !== undefined)
-          endTurn = await unlessAborted<Cancel>(options.signal, (done) =>
-            this.#queues.wait(key, endsAtMs, done),
+          releaseMutex = await unlessAborted<Cancel>(options.signal, (done) =>
+            this.#retryMutex.acquire(key, endsAtMs, done),
           );
       }
       if (clock.monotonicMs() >= endsAtMs) {
-        endTurn?.();
+        releaseMutex?.();
         throw conflictError(attempts, conflict.cause);
       }
     }

@@ -1,5 +1,6 @@
 import { assert } from '@holdfast/io';
 import { decimalText } from '@holdfast/index';
+import { parseDecimal } from '@holdfast/json';
 
 // The number model. Every operation is first computed exactly, in decimal. If its operands and its result are integers, that
 // is the result. Every other result is rounded to the nearest double: see `toResult`.
@@ -75,12 +76,10 @@ export function toResult(exact: Numeric | undefined, ofIntegers: boolean): Numer
 export function parseNumeric(text: string): Numeric {
   const plain = Number(text);
   if (Number.isSafeInteger(plain) && /^-?\d{1,15}$/.test(text)) return plain === 0 ? 0 : plain;
-  const match = /^(-?)(\d+)(?:\.(\d+))?(?:[eE]([+-]?\d+))?$/.exec(text);
-  assert(match !== null, 'a number has the form of JSON');
-  const [, sign, whole, fraction = '', exponent = '0'] = match;
-  const power = Math.max(-EXPONENT_MAX, Math.min(EXPONENT_MAX, Number(exponent)));
-  const value = toNumeric(BigInt(`${sign}${whole}${fraction}`), power - fraction.length);
-  if (typeof value === 'number' || text.length > sign.length + whole.length) return value;
+  assert(/^-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?$/.test(text), 'a number has the form of JSON');
+  const { sign, digits, exponent } = parseDecimal(text, EXPONENT_MAX);
+  const value = toNumeric(sign < 0 ? -BigInt(digits) : BigInt(digits), exponent);
+  if (typeof value === 'number' || /[.eE]/.test(text)) return value;
   return new Decimal(value.coefficient, value.exponent, true);
 }
 

@@ -1,4 +1,5 @@
 import { type Instant, parseInstant } from '@holdfast/index';
+import { LruMap } from '@holdfast/io';
 import { add, negate, numericText, parseNumeric, toInteger, toResult } from './decimal.ts';
 import type { FunctionTable } from './scalar-function.ts';
 import { TIME_STEPS } from './steps.ts';
@@ -19,7 +20,7 @@ const ZONE_STEPS = 50_000;
 const ZONE_CHARS_MAX = 64;
 /** Most prepared zones of a process. */
 const ZONES_MAX = 512;
-const zones = new Map<string, Intl.DateTimeFormat>();
+const zones = new LruMap<string, Intl.DateTimeFormat>(ZONES_MAX);
 
 /** Undefined unless the value is the text of a date or a time. */
 export function toInstant(value: Value): Instant | undefined {
@@ -41,7 +42,6 @@ function getZone(timeZone: string): Intl.DateTimeFormat {
   let format = zones.get(timeZone);
   if (format === undefined) {
     format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
-    if (zones.size === ZONES_MAX) zones.clear();
     zones.set(timeZone, format);
   }
   return format;

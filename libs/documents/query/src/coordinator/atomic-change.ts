@@ -134,8 +134,8 @@ export class AtomicChange {
   /** The keys of the rows that are selected again; undefined = all. */
   #keys: readonly KeyInterval[] | undefined;
 
-  /** Set once it is the turn of this statement among those that compete for the same first rows. */
-  #endTurn: Cancel | undefined;
+  /** Set once this statement has waited for the others that compete for the same first rows. */
+  #releaseMutex: Cancel | undefined;
   #prepared: readonly [Selection, Promise<Prepared | Excess>] | undefined;
 
   constructor(statement: ChangingStatement, attempts: AttemptRecords | undefined) {
@@ -169,7 +169,7 @@ export class AtomicChange {
    * @throws HoldfastError `HF_CONFLICT` at the deadline
    */
   run(first: Selection, recorded?: Intent): Promise<ChangeResult | Excess> {
-    return this.#run(first, recorded).finally(() => this.#endTurn?.());
+    return this.#run(first, recorded).finally(() => this.#releaseMutex?.());
   }
 
   async #run(first: Selection, recorded: Intent | undefined): Promise<ChangeResult | Excess> {
@@ -450,22 +450,24 @@ export class AtomicChange {
 
   /**
    * Statements that have failed together must not retry together. Of those with a `LIMIT`, only one can get the first rows, so they
-   * take turns.
+   * retry one at a time.
    *
    * @throws HoldfastError `HF_CONFLICT` when no time is left
    */
   async #backOff(attempt: number, tookMs: number, { revision, planned }: Selection): Promise<void> {
-    const { clock, endsAtMs, queues, request, keyspaceId } = this.#statement;
-    const takesTurns = planned.plan.limit !== undefined;
+    const { clock, endsAtMs, retryMutex, request, keyspaceId } = this.#statement;
+    const isSerialized = planned.plan.limit !== undefined;
     const random = new Prng((revision + Math.floor(endsAtMs * 1000)) % 2 ** 32);
     const base = Math.min(Math.max(1, tookMs), RETRY_MS_MAX);
-    const delayMs = takesTurns ? 0 : fullJitterMs({ base, cap: RETRY_MS_MAX }, attempt, random);
+    const delayMs = isSerialized ? 0 : fullJitterMs({ base, cap: RETRY_MS_MAX }, attempt, random);
     // A write that is still under way at the deadline has an unknown outcome, so no attempt begins just before it.
     const lastMs = endsAtMs - 2 * Math.min(tookMs, RETRY_MS_MAX) - 1;
-    if (takesTurns) {
+    if (isSerialized) {
       // The parameters often differ only in who takes the rows.
       const name = JSON.stringify([request.tenant, keyspaceId, request.text]);
-      this.#endTurn ??= await new Promise<Cancel>((resolve) => queues.wait(name, lastMs, resolve));
+      this.#releaseMutex ??= await new Promise<Cancel>((resolve) =>
+        retryMutex.acquire(name, lastMs, resolve),
+      );
     }
     if (clock.monotonicMs() + delayMs >= lastMs) {
       const detail = `${attempt + 1} attempts conflicted with other writes; nothing was changed`;

@@ -5,12 +5,13 @@ import {
   copyBytes,
   decodeUtf8,
   EMPTY_BYTES,
+  type KeyedMutex,
   type KeyInterval,
   pureKernels,
   type Revision,
   utf8,
 } from '@holdfast/io';
-import { asIs, type ConflictQueues, execute, type OpResult, type Transport } from '@holdfast/transport';
+import { asIs, execute, type OpResult, type Transport } from '@holdfast/transport';
 import { Consistency, hasCode, HoldfastError, KEY_BYTES_MAX, OpKind } from '@holdfast/wire';
 import type { PinnedBindings } from '../bind/bindings.ts';
 import type { SchemaCatalog } from '../bind/schema-catalog.ts';
@@ -34,7 +35,7 @@ export interface RequestScope {
   readonly clock: Clock;
   readonly pacing: Pacing;
   readonly memory: GroupMemory;
-  readonly queues: ConflictQueues;
+  readonly retryMutex: KeyedMutex;
   readonly pages: PageAdmission;
   readonly schemas?: SchemaCatalog | undefined;
   readonly lookup?: GlobalLookup | undefined;

@@ -1,6 +1,6 @@
 import { ATOMIC_ROWS_MAX, CostError, isAmong, Pacer, STEPS_MAX } from '@holdfast/expression';
-import type { Clock, KeyInterval } from '@holdfast/io';
-import { capture, ConflictQueues, revisionRefusal, type Transport } from '@holdfast/transport';
+import type { Clock, KeyedMutex, KeyInterval } from '@holdfast/io';
+import { capture, createRetryMutex, revisionRefusal, type Transport } from '@holdfast/transport';
 import { Consistency, hasCode, HoldfastError } from '@holdfast/wire';
 import { type PinnedBindings, QueryRequestError } from '../bind/bindings.ts';
 import { forgetSchemas, type SchemaCatalog } from '../bind/schema-catalog.ts';
@@ -65,7 +65,7 @@ export class QueryCoordinator implements StatementRunner {
   readonly #schemas: SchemaCatalog | undefined;
   readonly #lookup: GlobalLookup | undefined;
   readonly #runs: SortedRuns;
-  readonly #queues: ConflictQueues;
+  readonly #retryMutex: KeyedMutex;
   readonly #pages: PageAdmission;
 
   /** @param indexes without them, a statement asks every range that can have its keys */
@@ -77,7 +77,7 @@ export class QueryCoordinator implements StatementRunner {
     this.#schemas = schemas;
     this.#lookup = indexes && new GlobalLookup(transport, indexes);
     this.#runs = new SortedRuns(clock);
-    this.#queues = new ConflictQueues(clock);
+    this.#retryMutex = createRetryMutex(clock);
     this.#pages = new PageAdmission(clock);
     this.#transport = transport;
     this.#clock = clock;
@@ -135,7 +135,7 @@ export class QueryCoordinator implements StatementRunner {
       // Neither has checks for what it reads.
       ...(transaction === undefined && { lookup: this.#lookup, runs: this.#runs }),
       transaction,
-      queues: this.#queues,
+      retryMutex: this.#retryMutex,
       pages: this.#pages,
       request,
       endsAtMs,

@@ -1,6 +1,6 @@
 import { encodeRetentionHold, retentionHoldKey, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import type { AbortSignalLike } from '@holdfast/client';
-import { type Cancel, type KeyspaceId, keySuccessor, utf8 } from '@holdfast/io';
+import { type KeyspaceId, keySuccessor, PeriodicTask, utf8 } from '@holdfast/io';
 import { OpKind } from '@holdfast/wire';
 import type { BackupWorld } from '../task.ts';
 import { execute } from './retry.ts';
@@ -17,7 +17,7 @@ export class RetentionHold {
   readonly #key: Uint8Array;
   readonly #leaseMs: number;
   #revision: number;
-  #cancel: Cancel | undefined;
+  #renewals: PeriodicTask | undefined;
 
   private constructor(
     world: Pick<BackupWorld, 'client' | 'clock'>,
@@ -45,7 +45,7 @@ export class RetentionHold {
     const hold = new RetentionHold(world, name, revision, leaseMs);
     await hold.#write(signal);
     const now = await hold.latest(signal);
-    hold.#plan();
+    hold.#startRenewals();
     return { hold, now };
   }
 
@@ -57,12 +57,12 @@ export class RetentionHold {
 
   /** Stops the renewals. The versions stay until the lease ends, for a process that takes the hold again. */
   leave(): void {
-    this.#cancel?.();
+    this.#renewals?.close();
   }
 
   /** If the record cannot be removed, it expires. */
   async release(): Promise<void> {
-    this.#cancel?.();
+    this.#renewals?.close();
     await this.#world.client
       .execute({ kind: OpKind.delete, keyspace, key: this.#key })
       .catch(() => undefined);
@@ -85,10 +85,11 @@ export class RetentionHold {
   }
 
   /** After a failed renewal, reads fail if a version is missing. */
-  #plan(): void {
-    this.#cancel = this.#world.clock.schedule(RENEW_MS, () => {
-      this.#plan();
-      this.#write(undefined).catch(() => undefined);
-    });
+  #startRenewals(): void {
+    this.#renewals = new PeriodicTask({
+      clock: this.#world.clock,
+      intervalMs: RENEW_MS,
+      run: () => void this.#write(undefined).catch(() => undefined),
+    }).start();
   }
 }

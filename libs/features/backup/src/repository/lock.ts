@@ -1,5 +1,5 @@
 import type { AbortSignalLike } from '@holdfast/client';
-import { type Cancel, decodeUtf8, randomHex, sleep, utf8 } from '@holdfast/io';
+import { decodeUtf8, PeriodicTask, randomHex, sleep, utf8 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { listNames, readObject, writeObject } from '../objects/whole-objects.ts';
 import type { BackupWorld } from '../task.ts';
@@ -46,9 +46,8 @@ export class RepositoryLock {
   /** When the last successful write began. */
   #writtenMs: number;
   #hasLapsed = false;
-  #isReleased = false;
   #renewal: Promise<void> = Promise.resolve();
-  #cancel: Cancel | undefined;
+  #renewals: PeriodicTask | undefined;
 
   private constructor(repository: Repository, purpose: Purpose, backups: Iterable<string>) {
     this.#repository = repository;
@@ -67,7 +66,7 @@ export class RepositoryLock {
   ): Promise<RepositoryLock> {
     const lock = new RepositoryLock(repository, purpose, backups);
     await lock.#write(signal);
-    lock.#scheduleRenewal();
+    lock.#startRenewals();
     return lock;
   }
 
@@ -103,8 +102,7 @@ export class RepositoryLock {
   /** Never fails: a lock that cannot be removed becomes stale. */
   async release(): Promise<void> {
     const { clock, objects } = this.#repository;
-    this.#isReleased = true;
-    this.#cancel?.();
+    this.#renewals?.close();
     await withTimeout(clock, RELEASE_MS_MAX, async (signal) => {
       await this.#renewal;
       await objects.delete(this.#name, signal);
@@ -150,14 +148,14 @@ export class RepositoryLock {
     this.#writtenMs = sinceMs;
   }
 
-  #scheduleRenewal(): void {
+  #startRenewals(): void {
     const { clock } = this.#repository;
-    this.#cancel = clock.schedule(RENEW_MS, () => {
-      this.#renewal = withTimeout(clock, STALE_MS / 4, (signal) => this.#write(signal))
-        // A failure shows in `isHeld`.
-        .catch(() => undefined)
-        .then(() => (this.#isReleased ? undefined : this.#scheduleRenewal()));
-    });
+    // A failure shows in `isHeld`.
+    const run = (): Promise<void> =>
+      (this.#renewal = withTimeout(clock, STALE_MS / 4, (signal) => this.#write(signal)).catch(
+        () => undefined,
+      ));
+    this.#renewals = new PeriodicTask({ clock, intervalMs: RENEW_MS, run }).start();
   }
 }
 

@@ -1,5 +1,5 @@
 import type { KeyspaceInfo } from '@holdfast/client';
-import { type Cancel, EMPTY_BYTES, equalBytes, type KeyspaceId } from '@holdfast/io';
+import { EMPTY_BYTES, equalBytes, type KeyspaceId, PeriodicTask } from '@holdfast/io';
 import { encodeRestoredRowsHeader, HoldfastError, OpKind, StoredRowsReader } from '@holdfast/wire';
 import { exported } from '../cluster/exported.ts';
 import { RetentionHold } from '../cluster/retention-hold.ts';
@@ -41,7 +41,7 @@ export class KeyspaceReplacement {
   readonly #options: Pick<TaskOptions, 'signal' | 'onWarning'>;
   /** The staging keyspace has the kept rows as of this revision. */
   #copiedAt = 0;
-  #cancelRenewal: Cancel | undefined;
+  #renewals: PeriodicTask | undefined;
 
   constructor(
     world: BackupWorld,
@@ -79,7 +79,7 @@ export class KeyspaceReplacement {
         this.#options,
       );
       await this.#copy(hold, true);
-      this.#renewLater();
+      this.#startRenewals();
       await world.client.keyspaceAdmin.fence(this.#staging, id, { signal, deadlineMs: RETRY_TIMEOUT_MS });
       await this.#catchUp(hold, true);
       await buildIndexes(world, owner, indexes.filter(hasClaims), this.#options);
@@ -88,7 +88,7 @@ export class KeyspaceReplacement {
       await restoreSchema(world, owner.id, schema, signal);
       await world.client.keyspaceAdmin.publish(this.#staging, name, id);
     } finally {
-      this.#cancelRenewal?.();
+      this.#renewals?.close();
       await hold.release();
     }
   }
@@ -103,12 +103,13 @@ export class KeyspaceReplacement {
   }
 
   /** If renewals fail for long, another process deletes the staging keyspace, and the switch fails. */
-  #renewLater(): void {
+  #startRenewals(): void {
     const { clock, client } = this.#world;
-    this.#cancelRenewal = clock.schedule(RENEW_MS, () => {
-      this.#renewLater();
-      client.keyspaceAdmin.fences.renewLease(this.#staging.id).catch(() => undefined);
-    });
+    this.#renewals = new PeriodicTask({
+      clock,
+      intervalMs: RENEW_MS,
+      run: () => void client.keyspaceAdmin.fences.renewLease(this.#staging.id).catch(() => undefined),
+    }).start();
   }
 
   /**

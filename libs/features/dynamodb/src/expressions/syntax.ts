@@ -1,3 +1,4 @@
+import { LruMap } from '@holdfast/io';
 import { invalid } from '../errors.ts';
 import { EXPRESSION_BYTES_MAX, EXPRESSION_DEPTH_MAX } from '../limits.ts';
 import { parse, SyntaxError as ParserError } from './generated/parser.ts';
@@ -34,9 +35,9 @@ interface Syntax {
   readonly Projection: readonly PathSyntax[];
 }
 
-/** Applications send few distinct expressions. The cache is emptied when it is full. */
+/** Applications send few distinct expressions. */
 const CACHED_EXPRESSIONS = 500;
-const cache = new Map<string, unknown>();
+const cache = new LruMap<string, unknown>(CACHED_EXPRESSIONS);
 const TOKEN = /[#:]?\w+|<[>=]|>=|\S/gu;
 
 /** @param parameter its name in the request, for errors @throws DynamoDbError */
@@ -52,7 +53,6 @@ export function parseExpression<Rule extends keyof Syntax>(
   if (problem !== undefined) throw invalid(`Invalid ${parameter}: ${problem}`);
   try {
     const syntax = parse(text, { startRule }) as Syntax[Rule];
-    if (cache.size >= CACHED_EXPRESSIONS) cache.clear();
     cache.set(entry, syntax);
     return syntax;
   } catch (error) {

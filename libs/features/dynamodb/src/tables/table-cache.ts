@@ -1,4 +1,4 @@
-import type { Clock } from '@holdfast/io';
+import { type Clock, LruMap } from '@holdfast/io';
 import type { Cluster } from '../requests/cluster.ts';
 import { Table } from './table.ts';
 
@@ -16,10 +16,10 @@ const CACHED_TABLES = 10_000;
 export class TableCache {
   readonly #keyspaces: Cluster['keyspaceAdmin'];
   readonly #clock: Clock;
-  readonly #entries = new Map<
+  readonly #entries = new LruMap<
     string,
     { readonly table: Table; checkedAtMs: number; readonly readAtMs: number }
-  >();
+  >(CACHED_TABLES);
 
   constructor(keyspaces: Cluster['keyspaceAdmin'], clock: Clock) {
     this.#keyspaces = keyspaces;
@@ -43,7 +43,6 @@ export class TableCache {
     const readAtMs = this.#clock.monotonicMs();
     const table = Table.of(await this.#keyspaces.describe(keyspace, { deadlineMs }));
     if ((this.#entries.get(keyspace)?.readAtMs ?? readAtMs) > readAtMs) return table;
-    if (this.#entries.size >= CACHED_TABLES) this.#entries.clear();
     if (table === undefined) this.#entries.delete(keyspace);
     else this.#entries.set(keyspace, { table, readAtMs, checkedAtMs: readAtMs });
     return table;

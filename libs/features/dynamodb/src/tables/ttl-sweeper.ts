@@ -1,6 +1,6 @@
 import { KEYSPACE_CHANGES_KEY, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { quoteName } from '@holdfast/index';
-import { asError, type Cancel, type KeyspaceId, randomFraction, utf8 } from '@holdfast/io';
+import { asError, type KeyspaceId, PeriodicTask, randomFraction, utf8 } from '@holdfast/io';
 import { Condition, Consistency, hasCode, HoldfastError, OpKind, ClusterTime } from '@holdfast/wire';
 import { toField } from '../items/row-sources.ts';
 import { Call, type Environment } from '../requests/call.ts';
@@ -29,47 +29,39 @@ export class TtlSweeper {
   #tables: readonly Table[] = [];
   /** The revision of the list of keyspaces that `#tables` is from. */
   #listedRevision = 0;
-  #cancel: Cancel;
-  #isClosed = false;
+  readonly #task: PeriodicTask;
 
   constructor(environment: Environment, failed: (error: Error) => void) {
     this.#environment = environment;
     this.#failed = failed;
-    this.#cancel = this.#schedule(false);
+    const { clock, random } = environment;
+    this.#task = new PeriodicTask({
+      clock,
+      intervalMs: () => (PASS_MS + TABLE_MS * this.#tables.length) * (0.5 + randomFraction(random)),
+      run: () => this.#pass(),
+    }).start();
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#cancel();
+    this.#task.close();
   }
 
-  #schedule(hasMore: boolean): Cancel {
-    const { clock, random } = this.#environment;
-    const pauseMs = hasMore ? 0 : (PASS_MS + TABLE_MS * this.#tables.length) * (0.5 + randomFraction(random));
-    return clock.schedule(pauseMs, () => {
-      void this.#pass().then((isUnfinished) => {
-        if (!this.#isClosed) this.#cancel = this.#schedule(isUnfinished);
-      });
-    });
-  }
-
-  /** @returns whether a table has further expired items */
-  async #pass(): Promise<boolean> {
+  /** The next pass follows at once if a table has further expired items. */
+  async #pass(): Promise<void> {
     await this.#attempt((call) => this.#list(call));
-    let hasMore = false;
-    for (const table of this.#tables) if (await this.#attempt((call) => sweep(call, table))) hasMore = true;
-    return hasMore;
+    for (const table of this.#tables)
+      if (await this.#attempt((call) => sweep(call, table))) this.#task.wake();
   }
 
   async #attempt<T>(step: (call: Call) => Promise<T>): Promise<T | undefined> {
-    if (this.#isClosed) return undefined;
+    if (this.#task.isClosed) return undefined;
     try {
       return await step(new Call(this.#environment, { rights: ALL_RIGHTS, region: '' }));
     } catch (error) {
       // Outages are reported elsewhere, and a deleted table leaves the list with the next pass.
       const isExpected =
         hasCode(error, 'HF_KEYSPACE_NOT_FOUND') || (error instanceof HoldfastError && error.retryable);
-      if (!this.#isClosed && !isExpected) this.#failed(asError(error));
+      if (!this.#task.isClosed && !isExpected) this.#failed(asError(error));
       return undefined;
     }
   }

@@ -1,17 +1,16 @@
 /** Numbers are decimal text with up to 38 significant digits, between 1E-130 and 1E+126 in magnitude. */
-import { type Decimal, formatDecimal } from '@holdfast/schema';
-import { Big } from 'big.js';
+import { add, negate, numericText, parseNumeric } from '@holdfast/expression';
+import { assert } from '@holdfast/io';
+import { compareDecimals, type DecimalDigits, formatDecimal, parseDecimal } from '@holdfast/json';
 import { invalid } from '../errors.ts';
 import { NUMBER_DIGITS_MAX } from '../limits.ts';
-
-type Digits = Omit<Decimal, 'short'>;
 
 const EXPONENT_MIN = -130;
 const EXPONENT_MAX = 125;
 /** Most numbers are already canonical, and need no arithmetic. */
 const CANONICAL = /^(?=.{1,38}$)(?:0|-?(?:[1-9]\d*(?:\.\d*[1-9])?|0\.\d*[1-9]))$/;
 const SMALL_INTEGER = /^(?:0|-?[1-9]\d{0,14})$/;
-const NUMBER = /^([+-]?)(?=\.?\d)(\d*)(?:\.(\d*))?(?:e([+-]?\d{1,15}))?$/i;
+const NUMBER = /^[+-]?(?=\.?\d)\d*(?:\.\d*)?(?:e[+-]?\d{1,15})?$/i;
 /** Longer text is refused before it is parsed, in characters. The longest canonical number has 170. */
 const TEXT_CHARS = 1024;
 
@@ -25,7 +24,7 @@ export function toCanonicalNumber(text: string): string {
   if (CANONICAL.test(text)) return text;
   if (text.length > TEXT_CHARS || !NUMBER.test(text))
     throw invalid(`The parameter cannot be converted to a numeric value: ${text.slice(0, 100)}`);
-  const number = parse(text);
+  const number = parseDecimal(text);
   const problem = findProblem(number);
   if (problem !== undefined) throw invalid(problem);
   return formatDecimal(number);
@@ -34,7 +33,7 @@ export function toCanonicalNumber(text: string): string {
 /** For the numbers of stored documents. Other protocols can write one beyond the limits, which keeps its text. */
 export function readStoredNumber(text: string): string {
   if (CANONICAL.test(text) || text.length > TEXT_CHARS) return text;
-  const number = parse(text);
+  const number = parseDecimal(text);
   return findProblem(number) === undefined ? formatDecimal(number) : text;
 }
 
@@ -42,14 +41,18 @@ export function readStoredNumber(text: string): string {
 export function addNumbers(left: string, right: string, sign: 1 | -1 = 1): string {
   if (SMALL_INTEGER.test(left) && SMALL_INTEGER.test(right))
     return String(Number(left) + sign * Number(right) + 0);
-  return toCanonicalNumber(
-    new Big(toCanonicalNumber(left)).plus(new Big(toCanonicalNumber(right)).times(sign)).toExponential(),
-  );
+  const [a, b] = [parseNumeric(toCanonicalNumber(left)), parseNumeric(toCanonicalNumber(right))];
+  const sum = add(a, sign < 0 ? negate(b) : b);
+  assert(sum !== undefined, 'numbers within the limits are close enough to be added');
+  return toCanonicalNumber(numericText(sum));
 }
 
 export function compareNumbers(left: string, right: string): number {
   // Rounding to doubles keeps the order, and can only make different numbers equal.
-  return Math.sign(Number(left) - Number(right)) || (left === right ? 0 : new Big(left).cmp(right));
+  return (
+    Math.sign(Number(left) - Number(right)) ||
+    (left === right ? 0 : Math.sign(compareDecimals(parseDecimal(left), parseDecimal(right))) || 0)
+  );
 }
 
 /** One byte for two significant digits, one for the exponent, and one for a minus sign. */
@@ -66,30 +69,16 @@ export function sizeOfNumber(text: string): number {
 /** The shorter of two spellings for JSON. Only a long run of zeros gets an exponent. */
 export function toJsonNumber(text: string): string {
   if (text.length <= NUMBER_DIGITS_MAX + 3) return text;
-  const { sign, digits, exponent } = parse(text);
+  const { sign, digits, exponent } = parseDecimal(text);
+  if (!Number.isSafeInteger(exponent)) return text;
   return `${sign < 0 ? '-' : ''}${digits || 0}e${exponent}`;
 }
 
 export function isValidNumber(text: string): boolean {
-  return CANONICAL.test(text) || (text.length <= TEXT_CHARS && findProblem(parse(text)) === undefined);
+  return CANONICAL.test(text) || (text.length <= TEXT_CHARS && findProblem(parseDecimal(text)) === undefined);
 }
 
-/** @param text matches `NUMBER` */
-function parse(text: string): Digits {
-  const [, sign, whole, fraction = '', power = '0'] = NUMBER.exec(text) as RegExpExecArray;
-  const all = whole + fraction;
-  const first = all.search(/[1-9]/);
-  if (first < 0) return { sign: 0, digits: '', exponent: 0 };
-  let end = all.length;
-  while (all[end - 1] === '0') end--;
-  return {
-    sign: sign === '-' ? -1 : 1,
-    digits: all.slice(first, end),
-    exponent: Number(power) + whole.length - end,
-  };
-}
-
-function findProblem({ digits, exponent }: Digits): string | undefined {
+function findProblem({ digits, exponent }: DecimalDigits): string | undefined {
   const power = digits.length + exponent - 1;
   if (digits.length > NUMBER_DIGITS_MAX)
     return `Attempting to store more than ${NUMBER_DIGITS_MAX} significant digits in a Number`;

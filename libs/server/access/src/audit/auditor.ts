@@ -14,7 +14,7 @@ import {
 import { isKeyspaceName } from '@holdfast/catalog';
 import type { DirectClient } from '@holdfast/client/direct';
 import { bearerToken } from '@holdfast/http';
-import { asError, type Cancel, type Clock, Slots, utf8 } from '@holdfast/io';
+import { asError, type Clock, PeriodicTask, Slots, utf8 } from '@holdfast/io';
 import type { Logger, Metric, MetricSource, MetricsText } from '@holdfast/telemetry';
 import { HoldfastError, isStagingKeyspace } from '@holdfast/wire';
 import type { AccessManagement } from '../create-access.ts';
@@ -65,15 +65,16 @@ export class Auditor implements MetricSource {
   #changes = 0;
   /** For each periodic task, when it is due by the monotonic clock. */
   readonly #dueAtMs = new Map<number, number>();
-  #timer: Cancel | undefined;
+  readonly #task: PeriodicTask;
   #isFailing = false;
-  #isClosed = false;
 
   /** Starts the background work. */
   constructor(parts: AuditorParts) {
     this.#parts = parts;
     this.#log = new AuditLog(parts.client);
-    this.#timer = parts.clock.schedule(0, () => void this.#tick());
+    this.#task = new PeriodicTask({ clock: parts.clock, intervalMs: TICK_MS, run: () => this.#tick() }).start(
+      0,
+    );
   }
 
   /** Whether {@link observe} is needed. */
@@ -182,8 +183,7 @@ export class Auditor implements MetricSource {
 
   /** Writes what is left, including the open summaries. Call this after the last request, and before the client is closed. */
   async close(): Promise<void> {
-    this.#isClosed = true;
-    this.#timer?.();
+    this.#task.close();
     const { keys, log } = this.#parts;
     const results = await Promise.allSettled([this.#flush(true), keys.store.saveUses(keys.ring.uses)]);
     if (results.some(({ status }) => status === 'rejected'))
@@ -267,14 +267,14 @@ export class Auditor implements MetricSource {
   }
 
   async #tick(): Promise<void> {
-    const { keys, clock, log } = this.#parts;
+    const { keys, log } = this.#parts;
     const results = await Promise.allSettled([
       this.#flush(false),
       this.#every(SEAL_MS, () => Promise.all([this.readSettings(), this.#log.seal()])),
       this.#every(KEY_USES_MS, () => keys.store.saveUses(keys.ring.uses)),
       this.#every(PRUNE_MS, () => this.#log.prune()),
     ]);
-    if (this.#isClosed) return;
+    if (this.#task.isClosed) return;
     const failure = results.find((result) => result.status === 'rejected');
     if (failure !== undefined && !this.#isFailing)
       log.warn(
@@ -282,7 +282,6 @@ export class Auditor implements MetricSource {
         'the audit log cannot be updated now; it is tried again',
       );
     this.#isFailing = failure !== undefined;
-    this.#timer = clock.schedule(TICK_MS, () => void this.#tick());
   }
 
   /** Runs the task if it is due. After a failure, it stays due. */

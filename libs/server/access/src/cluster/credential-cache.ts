@@ -1,4 +1,4 @@
-import type { Clock } from '@holdfast/io';
+import { type Clock, LruMap } from '@holdfast/io';
 import { hasCode, HoldfastError } from '@holdfast/wire';
 import { LOOKUPS_MAX } from './system-records.ts';
 
@@ -12,7 +12,7 @@ export const CREDENTIAL_STALE_MS = 60_000;
 const RETRY_AFTER_MS = 1000;
 /** Longest wait for the store. */
 const LOOKUP_MS_MAX = 1000;
-/** Most cached credentials. The oldest is dropped first. */
+/** Most cached credentials. */
 const KNOWN_MAX = 10_000;
 /** Most cached ids without a credential. Separate, so that guessed ids do not displace credentials. */
 const UNKNOWN_MAX = 10_000;
@@ -31,9 +31,9 @@ export class CredentialCache<T> {
   readonly #name: string;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #read: Read<T>;
-  readonly #known = new Map<string, Entry<T>>();
+  readonly #known = new LruMap<string, Entry<T>>(KNOWN_MAX);
   /** For each unknown id: how long it counts as unknown. */
-  readonly #unknown = new Map<string, number>();
+  readonly #unknown = new LruMap<string, number>(UNKNOWN_MAX);
   readonly #lookups = new Map<string, Promise<T | undefined>>();
 
   /** @param name of the credentials in errors, in the plural */
@@ -86,7 +86,7 @@ export class CredentialCache<T> {
   #lookup(id: string): Promise<T | undefined> {
     const running = this.#lookups.get(id);
     if (running !== undefined) return running;
-    if (this.#lookups.size >= LOOKUPS_MAX && !this.#known.has(id)) {
+    if (this.#lookups.size >= LOOKUPS_MAX && this.#known.get(id) === undefined) {
       return Promise.reject(new HoldfastError('HF_OVERLOADED', { retryAfterMs: RETRY_AFTER_MS }));
     }
     const lookup: Promise<T | undefined> = this.#load(id, () => this.#lookups.get(id) === lookup);
@@ -115,18 +115,10 @@ export class CredentialCache<T> {
   #remember(id: string, value: T | undefined, readAtMs: number): void {
     if (value === undefined) {
       this.#known.delete(id);
-      makeRoom(this.#unknown, UNKNOWN_MAX);
       this.#unknown.set(id, readAtMs + CREDENTIAL_FRESH_MS);
       return;
     }
-    if (!this.#known.has(id)) makeRoom(this.#known, KNOWN_MAX);
     this.#known.set(id, { value, readAtMs, retryAtMs: 0 });
     this.#unknown.delete(id);
   }
-}
-
-function makeRoom(map: Map<string, unknown>, max: number): void {
-  if (map.size < max) return;
-  const [oldest] = map.keys();
-  if (oldest !== undefined) map.delete(oldest);
 }

@@ -1,5 +1,5 @@
 import { keyspaceRecordKey } from '@holdfast/catalog';
-import { type Clock, keyspaceId } from '@holdfast/io';
+import { type Clock, keyspaceId, LruMap } from '@holdfast/io';
 import { z } from 'zod';
 import type { TokenSource } from '../authenticator.ts';
 import { Caller } from './caller.ts';
@@ -11,7 +11,7 @@ const REFRESH_AFTER_MS = 1000;
 /** After this time a request waits for it. */
 const FRESH_MS = 3000;
 const LOOKUP_MS_MAX = 1000;
-/** Most cached names. The oldest is dropped first. */
+/** Most cached names. */
 const KNOWN_MAX = 10_000;
 
 const recordSchema = z.object({ id: z.int().positive(), origin: z.int().positive().optional() });
@@ -33,7 +33,7 @@ interface Entry {
 export class RestoredKeyspaces {
   readonly #records: Pick<SystemRecords, 'get'>;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
-  readonly #known = new Map<string, Entry>();
+  readonly #known = new LruMap<string, Entry>(KNOWN_MAX);
   /** The caller with current ids, which keeps its budget between requests. */
   readonly #rebound = new WeakMap<Caller, Caller>();
 
@@ -91,8 +91,6 @@ export class RestoredKeyspaces {
   #refresh(name: string): Promise<void> | undefined {
     let entry = this.#known.get(name);
     if (entry === undefined) {
-      const [oldest] = this.#known.keys();
-      if (this.#known.size >= KNOWN_MAX && oldest !== undefined) this.#known.delete(oldest);
       entry = { ids: undefined, readAtMs: Number.NEGATIVE_INFINITY, reading: undefined };
       this.#known.set(name, entry);
     }

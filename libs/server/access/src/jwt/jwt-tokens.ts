@@ -1,5 +1,5 @@
 import type { TokenDigest } from '@holdfast/http';
-import { type Clock, sleep } from '@holdfast/io';
+import { type Clock, LruMap, sleep } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
 import { errors, type JWTPayload, jwtVerify } from 'jose';
@@ -29,7 +29,7 @@ const JWT_ALGORITHMS = [
 const JWT = /^[\w-]+\.[\w-]+\.[\w-]+$/;
 /** A token that was verified is believed this long, or until it expires, in milliseconds. */
 const VERIFIED_MS = 60_000;
-/** Maximum number of cached verified tokens; the oldest is removed first. */
+/** Maximum number of cached verified tokens. */
 const VERIFIED_MAX = 10_000;
 /** As long as a keyspace that a token names does not exist, the token is looked at this often, in milliseconds. */
 const UNBOUND_MS = 1000;
@@ -65,7 +65,7 @@ export class JwtTokens implements TokenSource {
   readonly #options: JwtOptions;
   readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs' | 'schedule'>;
   readonly #records: Pick<SystemRecords, 'get'>;
-  readonly #verified = new Map<string, Verified>();
+  readonly #verified = new LruMap<string, Verified>(VERIFIED_MAX);
   /** When each kind of problem was last logged. The kinds are a fixed set. */
   readonly #loggedAtMs = new Map<string, number>();
 
@@ -136,10 +136,6 @@ export class JwtTokens implements TokenSource {
     const { caller, isFinal } = before?.isFinal === true ? before : await this.#admit(principal, payload);
     const leftMs = (payload.exp ?? 0) * 1000 + clockToleranceSeconds * 1000 - wallMs;
     const untilMs = this.#clock.monotonicMs() + Math.min(isFinal ? VERIFIED_MS : UNBOUND_MS, leftMs);
-    if (this.#verified.size >= VERIFIED_MAX && !this.#verified.has(name)) {
-      const [oldest] = this.#verified.keys();
-      if (oldest !== undefined) this.#verified.delete(oldest);
-    }
     this.#verified.set(name, { caller, isFinal, untilMs, keys: changes });
     return caller;
   }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { WRAPPING_KEY_IDS_KEY } from '@holdfast/catalog';
-import type { Cancel, Clock } from '@holdfast/io';
+import { type Cancel, type Clock, Slots } from '@holdfast/io';
 import type { SystemRecords } from '../cluster/system-records.ts';
 import type { WrappingKeys } from './wrapping-keys.ts';
 
@@ -28,7 +28,7 @@ export class WrappedSecrets {
   readonly #records: Pick<SystemRecords, 'get' | 'put'>;
   readonly #clock: Pick<Clock, 'schedule'>;
   #holders: readonly SecretHolder[] = [];
-  #lastRun: Promise<unknown> = Promise.resolve();
+  readonly #mutex = new Slots(1);
   #cancelRetry: Cancel | undefined;
   #isClosed = false;
 
@@ -68,7 +68,7 @@ export class WrappedSecrets {
 
   /** One run at a time, so that earlier keys never replace later ones. */
   #run(holders: readonly SecretHolder[]): Promise<Rewrapped> {
-    const run = this.#lastRun.then(async () => {
+    return this.#mutex.run(async () => {
       const { ids } = this.keys;
       if (ids.length > 0 && !isDeepStrictEqual((await this.#records.get(WRAPPING_KEY_IDS_KEY))?.json, ids))
         await this.#records.put(WRAPPING_KEY_IDS_KEY, ids);
@@ -76,7 +76,5 @@ export class WrappedSecrets {
       for (const holder of holders) await holder.rewrap(result);
       return result;
     });
-    this.#lastRun = run.catch(() => undefined);
-    return run;
   }
 }

@@ -1,5 +1,5 @@
 import { digestToken, sameDigest, type TokenDigest } from '@holdfast/http';
-import type { Clock } from '@holdfast/io';
+import { type Clock, LruMap } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import type { z } from 'zod';
 import type { ApiKeyRing } from '../api-keys/api-key-ring.ts';
@@ -27,7 +27,7 @@ const SESSION_PREFIX = 'oidc:';
 const SESSION_CACHE_MS = 5000;
 /** Longest wait for the store, in milliseconds. */
 const LOOKUP_MS_MAX = 1000;
-/** Most cached tokens. The oldest is dropped first. */
+/** Most cached tokens. */
 const KNOWN_MAX = 20_000;
 
 interface Entry {
@@ -59,7 +59,7 @@ export interface TemporaryTokensParts {
  */
 export class TemporaryTokens implements TokenSource {
   readonly #parts: TemporaryTokensParts;
-  readonly #known = new Map<string, Entry>();
+  readonly #known = new LruMap<string, Entry>(KNOWN_MAX);
   /** Sessions that this process has closed, and tokens whose record it has read once and missed later. */
   readonly #ended = new EndedTokens<'closed' | 'missing'>();
   /** Other ids without a record. Separate, so that guessed ids do not displace the former. */
@@ -227,7 +227,8 @@ export class TemporaryTokens implements TokenSource {
     // A read that began before the session was closed can still find it.
     if (end === 'closed') return undefined;
     if (found === undefined) {
-      (this.#known.delete(id) ? this.#ended : this.#unknown).set(id, 'missing');
+      (this.#known.get(id) === undefined ? this.#unknown : this.#ended).set(id, 'missing');
+      this.#known.delete(id);
       return undefined;
     }
     // A record is missing after its removal, or at a replica that has not received it yet. Only a majority can tell which.
@@ -240,10 +241,6 @@ export class TemporaryTokens implements TokenSource {
       caller: toCaller(id, record),
       readAtMs,
     };
-    if (this.#known.size >= KNOWN_MAX) {
-      const [oldest] = this.#known.keys();
-      if (oldest !== undefined) this.#known.delete(oldest);
-    }
     this.#known.set(id, entry);
     return entry;
   }

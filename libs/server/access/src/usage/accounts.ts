@@ -1,9 +1,9 @@
-import type { Clock } from '@holdfast/io';
+import { type Clock, LruMap } from '@holdfast/io';
 import { Budget } from './budget.ts';
 import type { Limits, Principal } from '../grants/principal.ts';
 import { Usage } from './usage.ts';
 
-/** Most budgets. The oldest is dropped first, which resets it. */
+/** Most budgets. The eviction of a budget resets it. */
 const BUDGETS_MAX = 20_000;
 const DAY_MS = 86_400_000;
 
@@ -16,7 +16,9 @@ export function formatDay(wallMs: number): string {
 export class Accounts {
   readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
   readonly #defaults: Limits;
-  readonly #budgets = new Map<string, { readonly limits: string; readonly budget: Budget | undefined }>();
+  readonly #budgets = new LruMap<string, { readonly limits: string; readonly budget: Budget | undefined }>(
+    BUDGETS_MAX,
+  );
   /** The tenants of `#day`. */
   #usage = new Map<string, Usage>();
   /** Past days that are not stored yet. */
@@ -53,10 +55,6 @@ export class Accounts {
     if (known?.limits === text) return known.budget;
     const limited = Object.values(effective).some((limit) => limit !== undefined);
     const budget = limited ? new Budget(effective, this.#clock.monotonicMs()) : undefined;
-    if (known === undefined && this.#budgets.size >= BUDGETS_MAX) {
-      const [oldest] = this.#budgets.keys();
-      if (oldest !== undefined) this.#budgets.delete(oldest);
-    }
     this.#budgets.set(id, { limits: text, budget });
     return budget;
   }

@@ -1,3 +1,4 @@
+import { LruMap } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { TokenBucket } from './token-bucket.ts';
 
@@ -6,13 +7,13 @@ import { TokenBucket } from './token-bucket.ts';
  * cluster, and a key that may only read must not fill the disks.
  */
 const CREATED_PER_SECOND_MAX = 50;
-/** Principals whose creations are counted. The one that began first is forgotten first. */
+/** Principals whose creations are counted. */
 const CREATORS_MAX = 10_000;
 
 /** Limits how fast each principal creates one kind of credential. */
 export class CreationRates {
   readonly #name: string;
-  readonly #creators = new Map<string, TokenBucket>();
+  readonly #creators = new LruMap<string, TokenBucket>(CREATORS_MAX);
 
   /** @param name of the credentials in errors, in the plural */
   constructor(name: string) {
@@ -23,8 +24,6 @@ export class CreationRates {
   count(principal: string, nowMs: number): void {
     let bucket = this.#creators.get(principal);
     if (bucket === undefined) {
-      const [oldest] = this.#creators.keys();
-      if (this.#creators.size >= CREATORS_MAX && oldest !== undefined) this.#creators.delete(oldest);
       this.#creators.set(principal, (bucket = new TokenBucket(CREATED_PER_SECOND_MAX, nowMs)));
     }
     const retryAfterMs = bucket.waitMs(nowMs, 1);

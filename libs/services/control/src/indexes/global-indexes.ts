@@ -1,5 +1,5 @@
 import { decodeIndexRecord, indexRecordInterval } from '@holdfast/catalog';
-import type { KeyspaceId } from '@holdfast/io';
+import { type KeyspaceId, LruMap } from '@holdfast/io';
 import type { GlobalIndex, GlobalIndexes } from '@holdfast/query';
 import type { CallOptions, Transport } from '@holdfast/transport';
 import { decodeDefinition } from '@holdfast/index';
@@ -25,7 +25,7 @@ interface Listed {
 /** Caches the complete global and unique indexes of the keyspaces that this client queries over several ranges. */
 export class CachedGlobalIndexes implements GlobalIndexes {
   readonly #transport: Transport;
-  readonly #listed = new Map<KeyspaceId, Listed>();
+  readonly #listed = new LruMap<KeyspaceId, Listed>(KEYSPACES_MAX);
   readonly #reading = new Map<KeyspaceId, Promise<Listed>>();
 
   constructor(transport: Transport) {
@@ -69,7 +69,8 @@ export class CachedGlobalIndexes implements GlobalIndexes {
   async #read(keyspace: KeyspaceId, { deadlineMs = TRUSTED_MS }: CallOptions): Promise<Listed> {
     const atMs = this.#transport.clock.monotonicMs();
     // Queries do not depend on `meta`: while it is unavailable, they ask every range.
-    if (!this.#listed.has(keyspace)) this.#remember(keyspace, { atMs: -TRUSTED_MS, indexes: [] });
+    if (this.#listed.get(keyspace) === undefined)
+      this.#listed.set(keyspace, { atMs: -TRUSTED_MS, indexes: [] });
     const options = { deadlineMs: Math.min(deadlineMs, TRUSTED_MS) };
     const [stored, recoveredAt] = await Promise.all([
       new ClusterRecords(this.#transport, decodeIndexRecord).list(indexRecordInterval(keyspace), options),
@@ -91,14 +92,7 @@ export class CachedGlobalIndexes implements GlobalIndexes {
       ];
     });
     const listed = { atMs, indexes };
-    if (atMs >= (this.#listed.get(keyspace)?.atMs ?? atMs)) this.#remember(keyspace, listed);
+    if (atMs >= (this.#listed.get(keyspace)?.atMs ?? atMs)) this.#listed.set(keyspace, listed);
     return listed;
-  }
-
-  #remember(keyspace: KeyspaceId, listed: Listed): void {
-    this.#listed.delete(keyspace);
-    this.#listed.set(keyspace, listed);
-    const [oldest] = this.#listed.keys();
-    if (this.#listed.size > KEYSPACES_MAX) this.#listed.delete(oldest);
   }
 }

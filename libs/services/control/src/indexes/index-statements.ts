@@ -1,4 +1,4 @@
-import { type Clock, type KeyspaceId, type Revision, sleep } from '@holdfast/io';
+import { backoffCeilingMs, type Clock, type KeyspaceId, type Revision, sleep } from '@holdfast/io';
 import { CostError } from '@holdfast/expression';
 import {
   type CreateIndexStatement,
@@ -18,7 +18,7 @@ import type { RecordedCalls } from '../recorded-calls.ts';
 import type { DefinitionOptions } from '../cluster-records.ts';
 
 /** The pauses between two looks at a build, in milliseconds. */
-const POLL_MS = { first: 10, longest: 250 } as const;
+const POLL_MS = { base: 10, cap: 250 } as const;
 /** The share of its deadline for which `CREATE INDEX` waits for the build. The rest is for the response. */
 const WAITING_SHARE = 0.5;
 /** A statement can only be about an index if it has one of these words. */
@@ -160,10 +160,10 @@ export class IndexStatements implements StatementRunner {
     untilMs: number,
   ): Promise<IndexInfo> {
     let info = first;
-    let pauseMs: number = POLL_MS.first;
-    while (info.state === 'building' && this.#clock.monotonicMs() + pauseMs < untilMs) {
+    for (let polls = 0; info.state === 'building'; polls++) {
+      const pauseMs = backoffCeilingMs(POLL_MS, polls);
+      if (this.#clock.monotonicMs() + pauseMs >= untilMs) break;
       await sleep(this.#clock, pauseMs);
-      pauseMs = Math.min(POLL_MS.longest, 2 * pauseMs);
       try {
         info = await describe();
       } catch (error) {

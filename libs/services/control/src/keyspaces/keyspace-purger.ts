@@ -1,4 +1,4 @@
-import { type Cancel, type Clock, type Random, equalJitterMs } from '@holdfast/io';
+import { type Clock, equalJitterMs, PeriodicTask, type Random } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import type { DirectIndexes } from '../indexes/indexes.ts';
 import type { DirectSchemas } from '../schemas/schemas.ts';
@@ -29,58 +29,32 @@ export interface PurgerOptions {
  */
 export class KeyspacePurger {
   readonly #options: PurgerOptions;
-  #timer: Cancel | undefined;
-  #isWorking = false;
-  #isRequested = false;
-  #isClosed = false;
-  #failures = 0;
+  readonly #task: PeriodicTask;
 
   /** Starts soon with the work that others have left. */
   constructor(options: PurgerOptions) {
     this.#options = options;
-    this.#schedulePoll(equalJitterMs(FAILED_MS, 0, options.random));
+    const { clock, random, failed } = options;
+    this.#task = new PeriodicTask({
+      clock,
+      intervalMs: (failures) =>
+        failures > 0
+          ? equalJitterMs(FAILED_MS, failures - 1, random)
+          : equalJitterMs({ base: PURGE_INTERVAL_MS, cap: PURGE_INTERVAL_MS }, 0, random),
+      run: () => this.#purgeAll(),
+      failed: (cause) =>
+        failed?.(cause instanceof HoldfastError ? cause : new HoldfastError('HF_INTERNAL', { cause })),
+    }).start(equalJitterMs(FAILED_MS, 0, random));
   }
 
   /** A keyspace was deleted, or a validation has begun: check at once. */
   wake(): void {
-    if (this.#isClosed) return;
-    this.#isRequested = true;
-    if (!this.#isWorking) this.#schedulePoll(0);
+    this.#task.wake();
   }
 
   /** Starts no further steps. A running step ends, or fails when its client closes. */
   close(): void {
-    this.#isClosed = true;
-    this.#timer?.();
-  }
-
-  #schedulePoll(delayMs: number): void {
-    this.#timer?.();
-    this.#timer = this.#options.clock.schedule(delayMs, () => void this.#work());
-  }
-
-  async #work(): Promise<void> {
-    const { random, failed } = this.#options;
-    this.#isWorking = true;
-    this.#isRequested = false;
-    try {
-      await this.#purgeAll();
-      this.#failures = 0;
-    } catch (error) {
-      this.#failures++;
-      // Called by a timer, so an exception would end the process.
-      const failure =
-        error instanceof HoldfastError ? error : new HoldfastError('HF_INTERNAL', { cause: error });
-      if (!this.#isClosed) failed?.(failure);
-    } finally {
-      this.#isWorking = false;
-    }
-    if (this.#isClosed) return;
-    if (this.#failures > 0) this.#schedulePoll(equalJitterMs(FAILED_MS, this.#failures - 1, random));
-    else
-      this.#schedulePoll(
-        this.#isRequested ? 0 : equalJitterMs({ base: PURGE_INTERVAL_MS, cap: PURGE_INTERVAL_MS }, 0, random),
-      );
+    this.#task.close();
   }
 
   async #purgeAll(): Promise<void> {
@@ -88,10 +62,10 @@ export class KeyspacePurger {
     await keyspaces.abortStalledRestores();
     await indexes?.settle();
     for (const name of new Set((await keyspaces.deleted()).map((info) => info.name))) {
-      if (this.#isClosed) return;
+      if (this.#task.isClosed) return;
       const keys = await keyspaces.purge(name);
       purged?.(name, keys);
     }
-    if (await schemas?.settle()) this.#isRequested = true;
+    if (await schemas?.settle()) this.#task.wake();
   }
 }

@@ -1,5 +1,5 @@
 import { companionName, KEYSPACE_CHANGES_KEY } from '@holdfast/catalog';
-import { asError, type Cancel } from '@holdfast/io';
+import { asError, PeriodicTask } from '@holdfast/io';
 import type { Transport } from '@holdfast/transport';
 import { ClusterRecords } from '../cluster-records.ts';
 import type { KeyspaceAdmin } from './keyspace-admin.ts';
@@ -20,8 +20,7 @@ export class QuotaMonitor {
   /** By name, as of {@link #revision} or later. */
   #keyspaces: ReadonlyMap<string, KeyspaceInfo> = new Map();
   #revision: number | undefined;
-  #timer: Cancel | undefined;
-  #isClosed = false;
+  readonly #task: PeriodicTask;
 
   /** @param failed the monitor continues by itself, and a keyspace that cannot be measured keeps its state */
   constructor(
@@ -32,22 +31,24 @@ export class QuotaMonitor {
     this.#transport = transport;
     this.#admin = admin;
     this.#failed = failed;
-    void this.#run();
+    this.#task = new PeriodicTask({
+      clock: transport.clock,
+      intervalMs: QUOTA_INTERVAL_MS,
+      run: () => this.#run(),
+    });
+    this.#task.startNow();
   }
 
   close(): void {
-    this.#isClosed = true;
-    this.#timer?.();
+    this.#task.close();
   }
 
   async #run(): Promise<void> {
     const report = (error: unknown): void => {
-      if (!this.#isClosed) this.#failed?.(asError(error));
+      if (!this.#task.isClosed) this.#failed?.(asError(error));
     };
     await this.#refresh().catch(report);
     await forEachConcurrently([...this.#keyspaces.values()], (info) => this.#measure(info).catch(report));
-    if (!this.#isClosed)
-      this.#timer = this.#transport.clock.schedule(QUOTA_INTERVAL_MS, () => void this.#run());
   }
 
   async #refresh(): Promise<void> {
@@ -61,7 +62,7 @@ export class QuotaMonitor {
   }
 
   async #measure(info: KeyspaceInfo): Promise<void> {
-    if (info.quotaBytes === undefined || this.#isClosed) return;
+    if (info.quotaBytes === undefined || this.#task.isClosed) return;
     let bytes = 0;
     for (const part of [info, this.#keyspaces.get(companionName(info))])
       if (part !== undefined) bytes += (await estimateSize(this.#transport, part, {})).bytes;

@@ -1,25 +1,25 @@
+import { LruMap } from '@holdfast/io';
 import { Schema, type SchemaDefinition } from '@holdfast/schema';
 import { COLUMNS, type Step } from '@holdfast/expression';
 import { type KeyspaceSchema, NO_SCHEMA } from '@holdfast/query';
 
-/** Answers that are kept for one schema, and the longest question, in characters. When there are more, all are forgotten. */
+/** Answers that are kept for one schema, and the longest question, in characters. */
 const CACHED_ANSWERS = 1024;
 const QUESTION_CHARS = 256;
 
-const answers = new WeakMap<Schema, Map<string, boolean>>();
+const answers = new WeakMap<Schema, LruMap<string, boolean>>();
 
 /** @param isValid no row can have a field that the schema forbids */
 export function toKeyspaceSchema(definition: SchemaDefinition | undefined, isValid: boolean): KeyspaceSchema {
   if (definition === undefined) return NO_SCHEMA;
   const schema = Schema.compile(definition);
-  const known = answers.get(schema) ?? new Map<string, boolean>();
+  const known = answers.get(schema) ?? new LruMap<string, boolean>(CACHED_ANSWERS);
   answers.set(schema, known);
   const cached =
     <Question>(name: string, answer: (question: Question) => boolean) =>
     (question: Question): boolean => {
       const key = name + JSON.stringify(question);
       const result = known.get(key) ?? answer(question);
-      if (known.size === CACHED_ANSWERS) known.clear();
       if (key.length <= QUESTION_CHARS) known.set(key, result);
       return result;
     };

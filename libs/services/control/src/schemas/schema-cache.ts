@@ -8,7 +8,7 @@ import {
 } from '@holdfast/catalog';
 import type { SchemaDefinition } from '@holdfast/schema';
 import { execute, type Transport, type CallOptions, asIs } from '@holdfast/transport';
-import { type Clock, copyBytes, keySuccessor, sleep } from '@holdfast/io';
+import { type Clock, copyBytes, keySuccessor, LruMap, sleep } from '@holdfast/io';
 import {
   Consistency,
   HoldfastError,
@@ -67,7 +67,7 @@ export async function awaitSchemaLeases(
  */
 export class SchemaCache implements SchemaCatalog {
   readonly #transport: Transport;
-  readonly #entries = new Map<string, Entry>();
+  readonly #entries = new LruMap<string, Entry>(CACHED_SCHEMAS);
 
   constructor(transport: Transport) {
     this.#transport = transport;
@@ -108,10 +108,7 @@ export class SchemaCache implements SchemaCatalog {
 
   async #renew(name: string, request: SchemaRequest, deadlineMs: number): Promise<KeyspaceSchema> {
     const entry = this.#entries.get(name) ?? {};
-    this.#entries.delete(name);
     this.#entries.set(name, entry);
-    const [oldest] = this.#entries.keys();
-    if (this.#entries.size > CACHED_SCHEMAS) this.#entries.delete(oldest);
     const beganMs = this.#transport.clock.monotonicMs();
     const schema = this.#read(request, deadlineMs).then((found) => {
       if (beganMs >= (entry.known?.beganMs ?? beganMs)) entry.known = { beganMs, schema: found };
@@ -128,7 +125,9 @@ export class SchemaCache implements SchemaCatalog {
   forget(keyspace: SchemaRequest['keyspace']): boolean {
     return READ_LEVELS.map((level) => {
       const name = toEntryName(keyspace, level);
-      return this.#entries.get(name)?.known !== undefined && this.#entries.delete(name);
+      const wasKnown = this.#entries.get(name)?.known !== undefined;
+      if (wasKnown) this.#entries.delete(name);
+      return wasKnown;
     }).includes(true);
   }
 

@@ -1,5 +1,5 @@
 import { RETENTION_HOLD_PREFIX, type RetentionHoldRecord } from '@holdfast/catalog';
-import { asError, type Cancel, type KeyspaceId } from '@holdfast/io';
+import { type KeyspaceId, PeriodicTask } from '@holdfast/io';
 import type { Transport } from '@holdfast/transport';
 import { wallMsOfRevision } from '@holdfast/wire';
 import { Call } from '../rows/call.ts';
@@ -21,23 +21,12 @@ export interface HoldReaper {
  * @param failed the reaper continues by itself
  */
 export function startHoldReaper(transport: Transport, failed?: (error: Error) => void): HoldReaper {
-  let isClosed = false;
-  let cancel: Cancel | undefined;
-  const run = async (): Promise<void> => {
-    try {
-      await heartbeat(new Call(transport, {}));
-    } catch (error) {
-      if (!isClosed) failed?.(asError(error));
-    }
-    if (!isClosed) cancel = transport.clock.schedule(HEARTBEAT_MS, () => void run());
-  };
-  void run();
-  return {
-    close() {
-      isClosed = true;
-      cancel?.();
-    },
-  };
+  return new PeriodicTask({
+    clock: transport.clock,
+    intervalMs: HEARTBEAT_MS,
+    run: () => heartbeat(new Call(transport, {})),
+    failed: (error) => failed?.(error),
+  }).startNow();
 }
 
 async function heartbeat(call: Call): Promise<void> {

@@ -1,4 +1,4 @@
-import { asError, type Cancel, decodeUtf8, utf8 } from '@holdfast/io';
+import { asError, type Cancel, decodeUtf8, PeriodicTask, utf8 } from '@holdfast/io';
 import type { Change, Transport, WatchHandle } from '@holdfast/transport';
 import { ChangeKind, OpKind } from '@holdfast/wire';
 import { Call, parseValue } from '../rows/call.ts';
@@ -62,7 +62,7 @@ class Observation {
   #answeredMs = 0;
   /** The durations of the latest successful reads, in milliseconds. */
   #probesMs: readonly number[] = [];
-  #cancelPoll: Cancel | undefined;
+  readonly #polls: PeriodicTask;
   #isStarted = false;
   #isClosed = false;
 
@@ -70,6 +70,12 @@ class Observation {
     this.#transport = transport;
     this.#failed = failed;
     this.#restart = restart;
+    this.#polls = new PeriodicTask({
+      clock: transport.clock,
+      intervalMs: POLL_MS,
+      run: () => this.#poll(),
+      failed: (error) => failed?.(error),
+    });
     this.#watch = transport.watch(
       { keyspace: ALL_RECORDS.keyspace, start: START, end: END, after: 0 },
       {
@@ -83,7 +89,7 @@ class Observation {
   close(): void {
     this.#isClosed = true;
     this.#watch.cancel();
-    this.#cancelPoll?.();
+    this.#polls.close();
   }
 
   get #nowMs(): number {
@@ -108,7 +114,7 @@ class Observation {
     if (this.#isStarted) return;
     this.#isStarted = true;
     this.#load().then(
-      () => this.#schedulePoll(),
+      () => this.#polls.start(),
       (error: unknown) => this.#fail(asError(error)),
     );
   }
@@ -129,25 +135,16 @@ class Observation {
     }
   }
 
-  #schedulePoll(): void {
-    if (!this.#isClosed) this.#cancelPoll = this.#transport.clock.schedule(POLL_MS, () => void this.#poll());
-  }
-
   async #poll(): Promise<void> {
-    try {
-      const usualGapMs = this.#usualGapMs;
-      if (this.#countdowns.size > 0) await this.#probe();
-      const nowMs = this.#nowMs;
-      const gapMs = nowMs - this.#answeredMs - usualGapMs;
-      this.#answeredMs = nowMs;
-      if (gapMs > JITTER_MS) this.#countdowns.interrupted(gapMs, nowMs);
-      for (const [key, dueMs] of this.#attempts) if (dueMs <= nowMs) this.#attempts.delete(key);
-      this.#expired = this.#countdowns.findExpired(nowMs).filter(([key]) => !this.#attempts.has(key));
-      this.#endExpired();
-    } catch (error) {
-      if (!this.#isClosed) this.#failed?.(asError(error));
-    }
-    this.#schedulePoll();
+    const usualGapMs = this.#usualGapMs;
+    if (this.#countdowns.size > 0) await this.#probe();
+    const nowMs = this.#nowMs;
+    const gapMs = nowMs - this.#answeredMs - usualGapMs;
+    this.#answeredMs = nowMs;
+    if (gapMs > JITTER_MS) this.#countdowns.interrupted(gapMs, nowMs);
+    for (const [key, dueMs] of this.#attempts) if (dueMs <= nowMs) this.#attempts.delete(key);
+    this.#expired = this.#countdowns.findExpired(nowMs).filter(([key]) => !this.#attempts.has(key));
+    this.#endExpired();
   }
 
   /** A strong read in every range with records shows that holders could renew their leases now. */

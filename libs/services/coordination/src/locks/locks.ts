@@ -1,4 +1,4 @@
-import { type Cancel, type Random, randomHex } from '@holdfast/io';
+import { type Cancel, type Clock, KeyedMutex, LruMap, type Random, randomHex } from '@holdfast/io';
 import type { Fence, LockName } from '@holdfast/transport';
 import {
   afterChange,
@@ -32,11 +32,11 @@ import { type Call, parseValue } from '../rows/call.ts';
 import type { Directory } from '../rows/directory.ts';
 import { Draft } from '../rows/draft.ts';
 import { type Place } from '../rows/keys.ts';
+import { cancelled } from '../rows/wait.ts';
 import { lockPrefix, LockQueue, type LockRequest, type QueuedRequest } from './lock-queue.ts';
 import { LockWatch, readLockQueue } from './lock-watch.ts';
-import { JoinTurns } from './join-turns.ts';
 
-/** Locks that a process remembers as busy. When there are more, it forgets all. */
+/** Locks that a process remembers as busy. */
 const BUSY_MAX = 4096;
 
 /** How long the last request of a lock is remembered, in milliseconds. */
@@ -69,11 +69,12 @@ export class Locks {
   readonly #leases: Leases;
   readonly #random: Random;
   readonly #watches = new Map<string, LockWatch>();
-  readonly #turns = new JoinTurns();
+  readonly #joinMutex: KeyedMutex;
   /** Locks that had other requests when this process last tried them. */
-  readonly #busy = new Set<string>();
+  readonly #busy = new LruMap<string, true>(BUSY_MAX);
 
-  constructor(directory: Directory, leases: Leases, random: Random) {
+  constructor(directory: Directory, leases: Leases, clock: Clock, random: Random) {
+    this.#joinMutex = new KeyedMutex(clock);
     this.#directory = directory;
     this.#leases = leases;
     this.#random = random;
@@ -90,10 +91,9 @@ export class Locks {
     const name = `${lock.keyspace} ${lock.key}`;
     const watched = waitMs > 0 ? this.#watching(lock)?.queue : undefined;
     // A lock that is probably free is read while the request joins it, which saves a round trip. Polling a busy one writes nothing.
-    const isHopeful = watched === undefined && !this.#busy.has(name);
+    const isHopeful = watched === undefined && this.#busy.get(name) === undefined;
     const reading = Promise.resolve(watched ?? readLockQueue(call, lock)).then((queue) => {
-      if (this.#busy.size === BUSY_MAX) this.#busy.clear();
-      if (queue.requests.some(({ id }) => id !== request.id)) this.#busy.add(name);
+      if (queue.requests.some(({ id }) => id !== request.id)) this.#busy.set(name, true);
       else this.#busy.delete(name);
       return queue;
     });
@@ -107,7 +107,7 @@ export class Locks {
     try {
       if (earlier !== undefined) joined = await this.#resume(lock, request, earlier.token, call);
       else if (request.mode !== 'exclusive' || waitMs === 0) joined = await join(call);
-      else joined = await this.#turns.take(name, beganMs + waitMs - clock.monotonicMs(), call, join);
+      else joined = await this.#joinSerially(name, beganMs + waitMs, call, join);
       renewer = new LeaseRenewer(lock, joined, call);
       const before = await afterChange('the request is in the queue of the lock', () => reading);
       if (isHopeful) joined = renewer.joined = await this.#correctJoin(lock, request, joined, before, call);
@@ -193,6 +193,42 @@ export class Locks {
   async #find(lock: LockName, call: Call): Promise<Place> {
     checkName('the name', lock.name);
     return lockPrefix(await this.#directory.companion(lock.keyspace, call), lock);
+  }
+
+  /**
+   * Runs `join` after the earlier joins of this process, or at `untilMs` at the latest. If the lock and its leases are in different ranges,
+   * each join holds up the next one for several round trips. A burst would then wait inside the nodes, where it delays releases and uses
+   * up the deadlines and leases of its own requests.
+   *
+   * @param join gets a whole deadline if it had to wait
+   */
+  async #joinSerially(
+    name: string,
+    untilMs: number,
+    call: Call,
+    join: (call: Call) => Promise<Joined>,
+  ): Promise<Joined> {
+    const { signal } = call.options;
+    let release: Cancel | undefined;
+    let wake: (() => void) | undefined;
+    const leave = this.#joinMutex.acquire(name, untilMs, (granted) => {
+      release = granted;
+      wake?.();
+    });
+    try {
+      if (release !== undefined) return await join(call);
+      await new Promise<void>((resolve) => {
+        wake = () => resolve();
+        if (signal?.aborted === true) resolve();
+        else signal?.addEventListener('abort', wake);
+      });
+      if (signal?.aborted === true) throw cancelled(signal, 'not_applied');
+      return await join(call.restart());
+    } finally {
+      if (wake !== undefined) signal?.removeEventListener('abort', wake);
+      leave();
+      release?.();
+    }
   }
 
   /** Returns the request if an earlier call has queued it. @throws HoldfastError if it cannot join */

@@ -1,5 +1,12 @@
 import type { Owner } from '@holdfast/catalog';
-import { asError, type BackoffRange, type Cancel, equalJitterMs, type Random } from '@holdfast/io';
+import {
+  asError,
+  type BackoffRange,
+  type Cancel,
+  equalJitterMs,
+  PeriodicTask,
+  type Random,
+} from '@holdfast/io';
 import type { Transport } from '@holdfast/transport';
 import { hasCode } from '@holdfast/wire';
 import type { Queues } from '../queues/queues.ts';
@@ -69,7 +76,7 @@ export class ProducerRunner {
   #starting = 0;
   #watch: RegistryWatch;
   #cancelRestart: Cancel | undefined;
-  #cancelClockCheck: Cancel | undefined;
+  #clockChecks: PeriodicTask | undefined;
 
   constructor(parts: RunnerParts) {
     this.#parts = parts;
@@ -124,7 +131,7 @@ export class ProducerRunner {
     const dueMs = this.#parts.transport.clock.wallMs();
     const task: Task = { id, revision, source, dueMs, errors: 0, hasFailed: false, isDropped: false };
     this.#tasks.set(key, task);
-    if (this.#cancelClockCheck === undefined) this.#checkClock();
+    this.#clockChecks ??= this.#startClockChecks();
     this.#due.add(task);
     this.#startDue();
   }
@@ -138,8 +145,8 @@ export class ProducerRunner {
     task.cancelTimer?.();
     task.abort?.abort();
     if (this.#tasks.size > 0) return;
-    this.#cancelClockCheck?.();
-    this.#cancelClockCheck = undefined;
+    this.#clockChecks?.close();
+    this.#clockChecks = undefined;
   }
 
   #dropAll(): void {
@@ -148,15 +155,17 @@ export class ProducerRunner {
   }
 
   /** Timers follow the monotonic clock, which stands still while a machine is suspended. */
-  #checkClock(): void {
+  #startClockChecks(): PeriodicTask {
     const { clock } = this.#parts.transport;
-    const offsetMs = clock.wallMs() - clock.monotonicMs();
-    this.#cancelClockCheck = clock.schedule(CLOCK_CHECK_MS, () => {
-      this.#checkClock();
-      if (clock.wallMs() - clock.monotonicMs() - offsetMs < CLOCK_CHECK_MS) return;
+    let offsetMs = clock.wallMs() - clock.monotonicMs();
+    const run = (): void => {
+      const previousMs = offsetMs;
+      offsetMs = clock.wallMs() - clock.monotonicMs();
+      if (offsetMs - previousMs < CLOCK_CHECK_MS) return;
       for (const task of this.#tasks.values())
         if (task.cancelTimer !== undefined) this.#sleep(task, task.dueMs - clock.wallMs());
-    });
+    };
+    return new PeriodicTask({ clock, intervalMs: CLOCK_CHECK_MS, run }).start();
   }
 
   #sleep(task: Task, delayMs: number): void {

@@ -1,3 +1,4 @@
+import { backoffCeilingMs } from '@holdfast/io';
 import type { NewMessage } from '@holdfast/transport';
 import { badRequest, HoldfastError, wallMsOfRevision } from '@holdfast/wire';
 import type { MessageInfo, RequestOptions } from '../coordination.ts';
@@ -130,7 +131,7 @@ export function mustRunAlone(message: Message): boolean {
 
 /** The delay after the latest attempt has failed, in milliseconds. */
 export function computeBackoffMs({ attempts = 1, backoffMs = BACKOFF_MS_DEFAULT }: Message): number {
-  return Math.min(BACKOFF_MS_MAX, backoffMs * 2 ** Math.min(attempts - 1, 32));
+  return backoffCeilingMs({ base: backoffMs, cap: BACKOFF_MS_MAX }, attempts - 1);
 }
 
 /** @throws HoldfastError `HF_FORBIDDEN` for an event of a change feed whose keys the caller may not read */

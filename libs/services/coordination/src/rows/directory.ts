@@ -1,5 +1,5 @@
 import { PRODUCERS_KEYSPACE } from '@holdfast/catalog';
-import type { KeyspaceId } from '@holdfast/io';
+import { type KeyspaceId, LruMap } from '@holdfast/io';
 import type { CallOptions } from '@holdfast/transport';
 import { hasCode, HoldfastError, OpKind } from '@holdfast/wire';
 import { type Call } from './call.ts';
@@ -14,7 +14,7 @@ export interface InternalKeyspaces {
   findById(id: KeyspaceId, options: CallOptions): Promise<{ readonly name: string } | undefined>;
 }
 
-/** Entries of the cache. When it is full, it is emptied. */
+/** The number of cached names of keyspaces. */
 const ENTRIES_MAX = 4096;
 const ANY_KEY = Uint8Array.of(0);
 
@@ -24,7 +24,7 @@ const ANY_KEY = Uint8Array.of(0);
  */
 export class Directory {
   readonly #keyspaces: InternalKeyspaces;
-  readonly #names = new Map<string, string>();
+  readonly #names = new LruMap<string, string>(ENTRIES_MAX);
 
   constructor(keyspaces: InternalKeyspaces) {
     this.#keyspaces = keyspaces;
@@ -74,7 +74,8 @@ export class Directory {
         'producers',
         ...keyspaces.map((keyspace) => `companion ${typeof keyspace} ${keyspace}`),
       ];
-      const wasCached = entries.filter((entry) => this.#names.delete(entry)).length > 0;
+      const wasCached = entries.some((entry) => this.#names.get(entry) !== undefined);
+      for (const entry of entries) this.#names.delete(entry);
       if (!wasCached || error.outcome !== 'not_applied') throw error;
       return request();
     }
@@ -84,7 +85,6 @@ export class Directory {
     const known = this.#names.get(entry);
     if (known !== undefined) return known;
     const name = await find();
-    if (this.#names.size >= ENTRIES_MAX) this.#names.clear();
     this.#names.set(entry, name);
     return name;
   }

@@ -3,7 +3,7 @@
  * to instants. The library's own handling of time zones (5.10.7) loses or repeats occurrences when clocks change: `cron.spec.ts` has
  * the cases.
  */
-import { asError } from '@holdfast/io';
+import { asError, LruMap } from '@holdfast/io';
 import { badRequest } from '@holdfast/wire';
 import { type CronExpression, CronExpressionParser } from 'cron-parser';
 import { CRON_CHARS_MAX, DELAY_MS_MAX } from '../limits.ts';
@@ -12,10 +12,10 @@ import { normalizeFields } from './cron-fields.ts';
 const DAY_MS = 24 * 60 * 60 * 1000;
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: DAY_MS };
 const MACROS = ['@yearly', '@annually', '@monthly', '@weekly', '@daily', '@hourly'];
-/** Entries of the cache. When it is full, it is emptied. */
+/** The number of time zones whose formatters are cached. */
 const ZONES_MAX = 1000;
 /** A formatter takes far longer to create than to use. */
-const formats = new Map<string, Intl.DateTimeFormat>();
+const formats = new LruMap<string, Intl.DateTimeFormat>(ZONES_MAX);
 
 /**
  * When clocks change, an expression that names hours keeps to the local time: a repeated time occurs once, at its first instant, and
@@ -144,7 +144,6 @@ function findFormat(timeZone: string): Intl.DateTimeFormat {
       year: 'numeric',
       timeZoneName: 'longOffset',
     });
-    if (formats.size >= ZONES_MAX) formats.clear();
     formats.set(timeZone, format);
     return format;
   } catch {

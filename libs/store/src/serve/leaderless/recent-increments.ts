@@ -1,4 +1,4 @@
-import { hashBytes, keyText } from '@holdfast/io';
+import { hashBytes, keyText, LruMap } from '@holdfast/io';
 
 /** Increments that a node remembers: some megabytes, and several seconds of them at the highest rate. */
 const INCREMENTS_MAX = 65_536;
@@ -13,18 +13,9 @@ export interface CountedIncrement {
  * The latest increments of leaderless counters by their idempotency keys, so that a copy of a request is not counted again. Unlike
  * other leaderless writes, two equal increments do not have the effect of one. Gateways send all copies to the same replica.
  */
-export class RecentIncrements {
-  /** The older half is dropped as a whole. */
-  #older = new Map<string, CountedIncrement>();
-  #newer = new Map<string, CountedIncrement>();
-
-  find(name: string): CountedIncrement | undefined {
-    return this.#newer.get(name) ?? this.#older.get(name);
-  }
-
-  add(name: string, increment: CountedIncrement): void {
-    if (2 * this.#newer.size >= INCREMENTS_MAX) [this.#older, this.#newer] = [this.#newer, new Map()];
-    this.#newer.set(name, increment);
+export class RecentIncrements extends LruMap<string, CountedIncrement> {
+  constructor() {
+    super(INCREMENTS_MAX);
   }
 }
 

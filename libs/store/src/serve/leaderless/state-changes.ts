@@ -67,7 +67,7 @@ export function incrementCounter(write: AcceptedWrite, keyspace: number, recent:
       ? nameIncrement(keyspace, reader.key(op), delta, reader.idempotencyKey(op))
       : undefined;
   return (state) => {
-    const first = name === undefined ? undefined : recent.find(name);
+    const first = name === undefined ? undefined : recent.get(name);
     if (first !== undefined && first.sum === undefined) {
       call.refuse(op, 'HF_TIMEOUT', {
         outcome: 'unknown',
@@ -83,7 +83,7 @@ export function incrementCounter(write: AcceptedWrite, keyspace: number, recent:
     }
     write.counter = first ?? { sum: sumCounter(next) };
     if (first !== undefined) write.flags = AnswerFlag.replayed;
-    else if (name !== undefined) recent.add(name, write.counter);
+    else if (name !== undefined) recent.set(name, write.counter);
     return next;
   };
 }

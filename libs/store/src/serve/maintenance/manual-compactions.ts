@@ -1,16 +1,16 @@
-import type { Clock, KeyInterval } from '@holdfast/io';
+import { type Clock, type KeyInterval, LruMap } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 
 /** Longest wait of a request for the end of a compaction, in milliseconds. */
 const ANSWER_MS = 1000;
-/** Maximum number of compactions whose result is kept, one for each range. The oldest is dropped first. */
+/** Maximum number of compactions whose result is kept, one for each range. */
 const REMEMBERED_MAX = 4096;
 
 /** Compactions that clients request by name. A repeated request returns the progress. */
 export class ManualCompactions {
   readonly #tree: Pick<Tree, 'compactRange'>;
   readonly #clock: Pick<Clock, 'schedule'>;
-  readonly #requested = new Map<string, Promise<void>>();
+  readonly #requested = new LruMap<string, Promise<void>>(REMEMBERED_MAX);
 
   constructor(tree: Pick<Tree, 'compactRange'>, clock: Pick<Clock, 'schedule'>) {
     this.#tree = tree;
@@ -27,8 +27,6 @@ export class ManualCompactions {
     let compaction = this.#requested.get(name);
     if (compaction === undefined) {
       compaction = this.#compact(spans);
-      const [oldest] = this.#requested.keys();
-      if (this.#requested.size === REMEMBERED_MAX && oldest !== undefined) this.#requested.delete(oldest);
       this.#requested.set(name, compaction);
       compaction.catch(() => this.#requested.delete(name));
     }

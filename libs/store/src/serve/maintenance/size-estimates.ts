@@ -1,4 +1,4 @@
-import { type Clock, compareBytes, type KeyInterval } from '@holdfast/io';
+import { type Clock, compareBytes, type KeyInterval, LruMap } from '@holdfast/io';
 import type { OutlinePoint, Tree } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/expression';
 import type { DataSize } from '@holdfast/wire';
@@ -62,7 +62,7 @@ interface Estimate {
 export class SizeEstimates {
   readonly #clock: Pick<Clock, 'monotonicMs'>;
   readonly #pacing: Pacing;
-  readonly #known = new Map<string, Estimate>();
+  readonly #known = new LruMap<string, Estimate>(CACHED_INTERVALS);
 
   constructor(clock: Pick<Clock, 'monotonicMs'>, pacing: Pacing) {
     this.#clock = clock;
@@ -80,10 +80,7 @@ export class SizeEstimates {
       if (Math.abs(versions - known.versions) <= DRIFT * known.versions) return known.size;
     }
     const measured = await this.#measure(tree, interval);
-    this.#known.delete(name);
     this.#known.set(name, { ...measured, atMs, writtenTo });
-    const [oldest] = this.#known.keys();
-    if (this.#known.size > CACHED_INTERVALS) this.#known.delete(oldest);
     return measured.size;
   }
 

@@ -1,4 +1,4 @@
-import { type Clock, type KeyInterval, prefixEnd, type RangeId } from '@holdfast/io';
+import { type Clock, type KeyInterval, LruMap, prefixEnd, type RangeId } from '@holdfast/io';
 import { type IndexFields, OrderedReader, VALUE_SPACE } from '@holdfast/index';
 import type { OutlinePoint, Tree } from '@holdfast/lsm';
 import type { KeyStatistics, PlanningContext } from '@holdfast/query';
@@ -38,7 +38,7 @@ export class QueryStatistics {
   readonly #tree: Tree;
   readonly #clock: Clock;
   readonly #pacing: Pacing;
-  readonly #known = new Map<string, Known>();
+  readonly #known = new LruMap<string, Known>(KNOWN_MAX);
 
   constructor(tree: Tree, clock: Clock, pacing: Pacing) {
     this.#pacing = pacing;
@@ -80,11 +80,8 @@ export class QueryStatistics {
   }
 
   #keep(name: string, known: Known): void {
-    this.#known.delete(name);
     this.#known.set(name, known);
     known.environment.catch(() => this.#known.delete(name));
-    const [oldest] = this.#known.keys();
-    if (this.#known.size > KNOWN_MAX) this.#known.delete(oldest);
   }
 
   async #take(range: RangeId, bounds: KeyInterval, indexes: readonly RangeIndex[]): Promise<PlanningContext> {

@@ -1,3 +1,4 @@
+import { backoffCeilingMs } from '@holdfast/io';
 import { REVISIONS_PER_MS, WRITE_WINDOW_STEP } from '@holdfast/wire';
 
 /** How much later than expected an attempt may be executed, in milliseconds. Rounding takes away up to half of it. */
@@ -8,8 +9,8 @@ const ROUND_TRIP_MS_MAX = 2000;
 const EXTRAPOLATED_MS_MAX = 60_000;
 /** More than the clocks of two nodes that lead ranges can differ, in milliseconds. */
 const CLOCKS_APART_MS_MAX = 2000;
-/** Each expired attempt of a write doubles its window, at most this often. */
-const DOUBLINGS_MAX = 6;
+/** Each expired attempt of a write doubles its window, up to the cap. */
+const WINDOW_BACKOFF_MS = { base: WINDOW_MS, cap: 64 * WINDOW_MS };
 
 /** The state of one write across its attempts. */
 export interface WindowedWrite {
@@ -46,7 +47,7 @@ export class WriteWindows {
     const elapsedMs = this.#revision === 0 ? 0 : Math.min(nowMs - this.#atMs, EXTRAPOLATED_MS_MAX);
     const expected = Math.max(afterRevision, this.#revision + elapsedMs * REVISIONS_PER_MS);
     // The first expiry usually means that there was no estimate, not that the path is slow.
-    const windowMs = WINDOW_MS * 2 ** Math.min(Math.max(0, expirations - 1), DOUBLINGS_MAX);
+    const windowMs = backoffCeilingMs(WINDOW_BACKOFF_MS, Math.max(0, expirations - 1));
     const bound = Math.min(expected + windowMs * REVISIONS_PER_MS, Number.MAX_SAFE_INTEGER);
     return bound - (bound % WRITE_WINDOW_STEP);
   }

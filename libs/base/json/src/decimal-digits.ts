@@ -1,19 +1,22 @@
 import { keyText } from '@holdfast/io';
-import { Char } from '@holdfast/json';
+import { Char } from './scanner.ts';
 
-/** A JSON number without rounding: `sign * digits * 10^exponent`. Equal numbers have equal fields. */
-export interface Decimal {
+/**
+ * A number without rounding: `sign * digits * 10^exponent`. Equal numbers have equal fields. The digits are text, so that numbers of any
+ * length are parsed and compared in linear time. Replicas evaluate these functions, so their results must never change.
+ */
+export interface DecimalDigits {
   readonly sign: -1 | 0 | 1;
   /** Without leading and trailing zeros; empty for zero. */
   readonly digits: string;
   readonly exponent: number;
-  /** The nearest double, if it orders this number correctly among others that have one. Otherwise NaN. */
-  readonly short: number;
 }
 
 /** Numbers with so many digits have different doubles, in the same order (IEEE 754, 5.12.2). */
 const SHORT_DIGITS = 15;
 const POWERS_OF_TEN = Array.from({ length: SHORT_DIGITS + 1 }, (_, i) => Number(`1e${i}`));
+/** Splits a number without checking it: every part can be empty. */
+const PARTS = /^([+-]?)(\d*)\.?(\d*)e?(.*)/i;
 
 /** The double of a valid JSON number with at most 15 digits and no exponent; NaN for any other. */
 export function readShortNumber(bytes: Uint8Array, start: number, end: number): number {
@@ -32,31 +35,39 @@ export function readShortNumber(bytes: Uint8Array, start: number, end: number): 
 }
 
 /** Reads a valid JSON number, in linear time. */
-export function readDecimal(bytes: Uint8Array, start: number, end: number): Decimal {
-  const [mantissa, power = '0'] = keyText(bytes.subarray(start, end)).split(/e/i);
-  const [whole, fraction = ''] = mantissa.replace('-', '').split('.');
+export function readDecimal(bytes: Uint8Array, start: number, end: number): DecimalDigits {
+  return parseDecimal(keyText(bytes.subarray(start, end)));
+}
+
+/**
+ * Parses a number whose syntax the caller has checked. Beyond JSON, it can have a plus sign, leading zeros, and no digits on one side
+ * of its point.
+ *
+ * @param powerMax a written exponent of a larger magnitude is reduced to this one
+ */
+export function parseDecimal(text: string, powerMax = Number.POSITIVE_INFINITY): DecimalDigits {
+  const [, sign, whole, fraction, power] = PARTS.exec(text) as RegExpExecArray;
   const all = whole + fraction;
   let [first, last] = [0, all.length];
   while (all[first] === '0') first++;
-  if (first === last) return { sign: 0, digits: '', exponent: 0, short: 0 };
+  if (first === last) return { sign: 0, digits: '', exponent: 0 };
   while (all[last - 1] === '0') last--;
   return {
-    sign: bytes[start] === Char.minus ? -1 : 1,
+    sign: sign === '-' ? -1 : 1,
     digits: all.slice(first, last),
-    exponent: Number(power) - fraction.length + (all.length - last),
-    short: readShortNumber(bytes, start, end),
+    exponent: Math.max(-powerMax, Math.min(powerMax, Number(power))) - fraction.length + (all.length - last),
   };
 }
 
 /** Negative, zero or positive, as `a` is less than, equal to or greater than `b`. */
-export function compareDecimals(a: Decimal, b: Decimal): number {
+export function compareDecimals(a: DecimalDigits, b: DecimalDigits): number {
   if (a.sign !== b.sign) return a.sign - b.sign;
   const magnitude = a.digits.length + a.exponent - (b.digits.length + b.exponent);
   return a.sign * (magnitude || Number(a.digits > b.digits) - Number(a.digits < b.digits));
 }
 
 /** Takes time proportional to the product of the lengths of the numbers. @param divisor positive */
-export function isMultiple(value: Decimal, divisor: Decimal): boolean {
+export function isMultiple(value: DecimalDigits, divisor: DecimalDigits): boolean {
   if (value.sign === 0) return true;
   // The digits of the value do not end in a zero.
   if (value.exponent < divisor.exponent) return false;
@@ -72,8 +83,8 @@ export function isMultiple(value: Decimal, divisor: Decimal): boolean {
   return rest === 0n;
 }
 
-/** Without an exponent, so the caller has to limit that. */
-export function formatDecimal({ sign, digits, exponent }: Omit<Decimal, 'short'>): string {
+/** Formats a number without an exponent. The caller must limit the exponent, which determines the length of the text. */
+export function formatDecimal({ sign, digits, exponent }: DecimalDigits): string {
   if (sign === 0) return '0';
   const padded = exponent >= 0 ? digits + '0'.repeat(exponent) : digits.padStart(1 - exponent, '0');
   return (

@@ -84,6 +84,34 @@ it('joins the client to Node in one file at most', () => {
   expect(joints.length).toBeLessThanOrEqual(1);
 });
 
+describe('the CLI uses only the public client', () => {
+  const sources = filesOf('apps/cli')
+    .filter((path) => !isTestCode(path))
+    .map((path) => ({ path, text: text(path) }));
+
+  it('imports only entry points that are published', () => {
+    const { exports } = JSON.parse(text('packages/client/package.json')) as { exports: object };
+    const used = sources
+      .flatMap((source) => read(source).imports)
+      .filter(({ specifier }) => specifier.startsWith('@holdfast/client'))
+      .map(({ specifier }) => specifier.replace('@holdfast/client', '.'));
+    expect(used).toContain('./http');
+    expect(used.filter((entry) => !(entry in exports))).toEqual([]);
+  });
+
+  it('uses no member of the client for data nodes that is marked as internal', () => {
+    const internal = Array.from(
+      text('libs/clients/client/src/direct/direct-client.ts').matchAll(
+        /@internal\s+\*\/\s+(?:get |async |readonly )?(\w+)/g,
+      ),
+      ([, name]) => name,
+    );
+    expect(internal).toContain('keyspaceAdmin');
+    const access = new RegExp(`(?<!\\.)\\.(${internal.join('|')})\\b`);
+    expect(sources.filter((source) => access.test(source.text)).map(({ path }) => path)).toEqual([]);
+  });
+});
+
 it('has a core for every folder of the table that exists', () => {
   for (const [folder, { core }] of Object.entries(LAYERS)) {
     if (core !== true || !existsSync(join(root, folder))) continue;

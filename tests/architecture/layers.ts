@@ -53,6 +53,7 @@ const EVERY_LIB = libs(
   'deno-kv',
   'dynamodb',
   'import',
+  'webhooks',
   'telemetry',
   'service',
   'http',
@@ -169,6 +170,10 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   // Runs in browsers too.
   'libs/features/import': { imports: [...libs('io', 'json', 'schema'), 'csv-parse'] },
+  'libs/features/webhooks': {
+    imports: [...libs('io', 'wire', 'catalog', 'coordination', 'client'), 'ipaddr.js'],
+    nodeUnder: 'src/',
+  },
   'libs/server/launcher': { imports: libs('io', 'client', 'service'), nodeUnder: 'src/' },
   'libs/base/io-node': { imports: libs('io'), nodeUnder: 'src/' },
   'libs/storage/encryption': { imports: libs('io', 'io-node'), nodeUnder: 'src/' },
@@ -207,6 +212,26 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
       'fastify',
       'jose',
       'zod',
+    ],
+    nodeUnder: 'src/',
+  },
+  // Reaches a cluster as applications do, through the client, and knows neither the protocol nor the transports (ADR 0169).
+  'apps/cli': {
+    imports: [
+      ...libs(
+        'client',
+        'backup',
+        'migrate',
+        'import',
+        'dynamodb',
+        'deno-kv',
+        'audit',
+        'service',
+        'io',
+        'json',
+        'schema',
+      ),
+      '*',
     ],
     nodeUnder: 'src/',
   },

@@ -24,7 +24,7 @@ const SECTIONS: readonly (readonly [title: string, files: RegExp])[] = [
   ['Keyspaces and indexes', /^libs\/(base\/catalog|documents\/index|store\/src\/(indexes|unique))\//],
   ['Schemas', /^libs\/(documents\/schema|services\/control\/src\/schemas)\//],
   ['Leases, locks, queues and rate limits', /^libs\/services\/coordination\//],
-  ['Webhooks', /^apps\/gateway\/src\/core\/webhooks\//],
+  ['Webhooks', /^libs\/features\/webhooks\//],
   ['Leaderless keyspaces', /^libs\/(replication\/leaderless|store\/src\/serve\/leaderless)\//],
   ['HTTP', /^(apps\/gateway|libs\/server\/(http|service))\//],
   ['Tokens', /^libs\/server\/access\//],

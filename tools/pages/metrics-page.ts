@@ -14,7 +14,7 @@ import { RAFT_METRICS, RANGE_METRICS } from '../../apps/data-node/src/metrics/ra
 import { ADMISSION_METRICS } from '../../apps/gateway/src/core/admission.ts';
 import { FAULT_METRICS } from '../../apps/gateway/src/core/faults.ts';
 import { QUEUE_METRICS } from '../../apps/gateway/src/core/queue-metrics.ts';
-import { WEBHOOK_METRICS } from '../../apps/gateway/src/core/webhooks/webhooks.ts';
+import { WEBHOOK_METRICS } from '../../apps/gateway/src/core/webhooks.ts';
 
 const HEAD = `# Metrics
 

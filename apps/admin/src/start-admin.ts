@@ -1,9 +1,8 @@
 import { randomUUID } from 'node:crypto';
 import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { Auditor, createAccess, openCluster, SystemRecords, USAGE_WRITE_MS } from '@holdfast/access';
+import { Auditor, createAccess, openCluster, SystemRecords } from '@holdfast/access';
 import { Https } from '@holdfast/http';
-import { PeriodicTask } from '@holdfast/io';
 import { MetricsTokens, type Running, viewCluster } from '@holdfast/service';
 import { readIdentity } from '@holdfast/backup';
 import type { Logger } from '@holdfast/telemetry';
@@ -136,11 +135,7 @@ export async function startAdmin(
   https.attach(app.getHttpAdapter().getInstance());
   await app.listen(httpPort, httpHost);
   dashboard.start();
-  const usageWrites = new PeriodicTask({
-    clock,
-    intervalMs: USAGE_WRITE_MS,
-    run: () => usage.write(),
-  }).start();
+  const usageWriter = usage.writePeriodically(clock);
   log.info({ http: `${httpHost}:${httpPort}`, https: https.isEnabled, auth }, 'serving');
   return {
     async stop() {
@@ -153,8 +148,7 @@ export async function startAdmin(
       await jobs.close();
       for (const backupLog of backupLogs) await backupLog.close();
       await backups.close();
-      usageWrites.close();
-      await Promise.all([usage.write(), auditor.close()]);
+      await Promise.all([usageWriter.close(), auditor.close()]);
       await cluster.close();
     },
   };

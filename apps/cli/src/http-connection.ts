@@ -1,8 +1,16 @@
-import { addAbortSignal, Readable } from 'node:stream';
-import { EventParser, type ServerEvent } from '@holdfast/client/event-parser';
-import type { HttpAnswer, HttpExchange, HttpFailure, HttpRequest } from '@holdfast/client/http-exchange';
-import { NodeHttpExchange } from '@holdfast/client/node-http-exchange';
-import type { Cancel } from '@holdfast/io';
+import {
+  Agent as HttpAgent,
+  type IncomingHttpHeaders,
+  type IncomingMessage,
+  request as httpRequest,
+} from 'node:http';
+import { Agent as HttpsAgent, request as httpsRequest } from 'node:https';
+import { Readable } from 'node:stream';
+import { buffer } from 'node:stream/consumers';
+import { createSecureContext } from 'node:tls';
+import type { Outcome } from '@holdfast/client';
+import { asError } from '@holdfast/io';
+import { createParser, type EventSourceMessage } from 'eventsource-parser';
 import { ClusterError } from './cluster-error.ts';
 import type { Target } from './connection.ts';
 import { UsageError } from './usage-error.ts';
@@ -15,18 +23,24 @@ const UPLOAD_BYTES_PER_MS = 100;
 const RESPONSE_BYTES = 256 * 1024 * 1024;
 
 interface Request {
-  readonly method: HttpRequest['method'];
+  readonly method: 'GET' | 'PUT' | 'POST' | 'PATCH' | 'DELETE';
   readonly path: string;
   readonly headers?: Readonly<Record<string, string>>;
   readonly body?: string;
 }
 
+interface Response<Body> {
+  readonly headers: IncomingHttpHeaders;
+  readonly body: Body;
+}
+
 /**
- * Requests that are sent once and exactly as given, over the HTTP connections of the client library. They are for routes that
- * the library has no methods for: the admin app, the audit log, and the probes of `doctor`. Failures are `ClusterError`s.
+ * Requests that are sent once and exactly as given. They are for routes that the client library has no methods for: the admin app, the
+ * audit log, and the probes of `doctor`. Failures are `ClusterError`s.
  */
 export class HttpConnection implements AsyncDisposable {
-  readonly #exchange: HttpExchange;
+  readonly #origin: string;
+  readonly #agent: HttpAgent;
   readonly #headers: Readonly<Record<string, string>>;
   readonly #timeoutMs: number;
 
@@ -34,11 +48,13 @@ export class HttpConnection implements AsyncDisposable {
   constructor({ url, token, https: tls, deadlineMs }: Target) {
     if (url.includes(',')) throw new UsageError(`${url}: this command takes one address`);
     this.#timeoutMs = deadlineMs + GRACE_MS;
-    this.#exchange = new NodeHttpExchange(
-      new URL(url),
-      { schedule },
-      { connectTimeoutMs: this.#timeoutMs, tls },
-    );
+    this.#origin = new URL(url).origin;
+    this.#agent = url.startsWith('https:')
+      ? new HttpsAgent({
+          keepAlive: true,
+          secureContext: createSecureContext({ ...tls, allowPartialTrustChain: true }),
+        })
+      : new HttpAgent({ keepAlive: true });
     this.#headers = {
       'holdfast-deadline-ms': String(deadlineMs),
       ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
@@ -46,93 +62,108 @@ export class HttpConnection implements AsyncDisposable {
   }
 
   /** Returns a successful response. */
-  async request(request: Request): Promise<HttpAnswer> {
-    const { promise, resolve } = Promise.withResolvers<HttpAnswer | HttpFailure>();
-    const cancel = this.#exchange.send(this.#toHttpRequest(request), resolve);
+  async request(request: Request): Promise<Response<Buffer>> {
     const timeoutMs = this.#timeoutMs + Math.floor((request.body?.length ?? 0) / UPLOAD_BYTES_PER_MS);
-    const cancelTimer = schedule(timeoutMs, () => {
-      resolve(failure(`no response within ${timeoutMs} ms`, cancel.isUnsent?.() !== true));
-      cancel();
-    });
-    const outcome = await promise;
-    cancelTimer();
-    if (outcome.kind === 'failure' || outcome.status >= 400) throw toClusterError(outcome);
-    return outcome;
+    const timeout = new AbortController();
+    const timer = setTimeout(() => timeout.abort(new Error(`no response within ${timeoutMs} ms`)), timeoutMs);
+    try {
+      const { headers, body } = await this.#send(request, timeout.signal);
+      return { headers, body: await buffer(body) };
+    } finally {
+      clearTimeout(timer);
+    }
   }
 
   async json(request: Request): Promise<unknown> {
-    return JSON.parse(new TextDecoder().decode((await this.request(request)).body)) as unknown;
+    return JSON.parse((await this.request(request)).body.toString()) as unknown;
   }
 
   /**
    * The server-sent events of one response. The stream only ends with an error: when the response ends, after `silenceMs`
    * without data, or when `signal` is aborted.
    */
-  events(request: Request, silenceMs: number, signal: AbortSignal): AsyncIterable<ServerEvent> {
-    const parser = new EventParser();
-    // Errors are queued like events, because a destroyed stream would drop the events before them.
-    const queue = addAbortSignal(signal, new Readable({ objectMode: true, read: () => undefined }));
-    const fail = (outcome: HttpAnswer | HttpFailure): void => void queue.push(toClusterError(outcome));
-    const timer = setTimeout(() => fail(failure(`no data for ${silenceMs} ms`)), silenceMs).unref();
-    const stream = this.#exchange.stream(this.#toHttpRequest(request), {
-      opened: ({ status }) => status < 400,
-      piece: (bytes) => {
+  async *events(
+    request: Request,
+    silenceMs: number,
+    signal: AbortSignal,
+  ): AsyncGenerator<EventSourceMessage> {
+    // The response is read while the caller pauses, so that a pause is not taken for silence.
+    const queue = new Readable({ objectMode: true, read: () => undefined });
+    const parser = createParser({ onEvent: (event) => void queue.push(event) });
+    const end = new AbortController();
+    const timer = setTimeout(() => end.abort(new Error(`no data for ${silenceMs} ms`)), silenceMs).unref();
+    const read = async (): Promise<never> => {
+      const { body } = await this.#send(request, AbortSignal.any([signal, end.signal]));
+      const decoder = new TextDecoder();
+      for await (const chunk of body) {
         timer.refresh();
-        try {
-          for (const event of parser.push(bytes)) queue.push(event);
-        } catch (error) {
-          fail(failure(String(error)));
-        }
-      },
-      closed: (outcome) => fail(outcome ?? failure('the response ended')),
-    });
-    queue.once('close', () => {
+        parser.feed(decoder.decode(chunk, { stream: true }));
+      }
+      throw unreachable(new Error('the response ended'), 'unknown');
+    };
+    // The error is queued like an event, because a destroyed stream would drop the events before it.
+    read().catch((error: unknown) => queue.push(asError(error)));
+    try {
+      for await (const item of queue as AsyncIterable<EventSourceMessage | Error>) {
+        if (item instanceof Error) throw item;
+        yield item;
+      }
+    } finally {
       clearTimeout(timer);
-      stream.cancel();
-    });
-    return throwErrors(queue);
+      end.abort();
+    }
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    this.#exchange.close();
+    this.#agent.destroy();
     return Promise.resolve();
   }
 
-  #toHttpRequest({ method, path, headers, body }: Request): HttpRequest {
-    return {
-      method,
-      target: path,
-      headers: { ...this.#headers, ...headers },
-      body: body === undefined ? undefined : Buffer.from(body),
-      answerBytesMax: RESPONSE_BYTES,
-    };
+  /** Resolves with the head of a successful response. */
+  async #send(
+    { method, path, headers, body }: Request,
+    signal: AbortSignal,
+  ): Promise<Response<AsyncIterable<Buffer>>> {
+    const isSecure = this.#agent instanceof HttpsAgent;
+    const options = { agent: this.#agent, method, path, headers: { ...this.#headers, ...headers }, signal };
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      // Nothing is sent before the connection is established.
+      let outcome: Outcome = 'not_applied';
+      const outgoing = (isSecure ? httpsRequest : httpRequest)(this.#origin, options, resolve);
+      outgoing.on('socket', (socket) => {
+        if (outgoing.reusedSocket) outcome = 'unknown';
+        else socket.once(isSecure ? 'secureConnect' : 'connect', () => (outcome = 'unknown'));
+      });
+      outgoing.on('error', (error) => reject(unreachable(signal.reason ?? error, outcome)));
+      outgoing.end(body);
+    });
+    const { statusCode: status = 0 } = response;
+    const chunks = readChunks(response, signal);
+    if (status >= 400) throw new ClusterError(parseProblem(status, (await buffer(chunks)).toString()));
+    return { headers: response.headers, body: chunks };
   }
 }
 
-function schedule(delayMs: number, callback: () => void): Cancel {
-  const timer = setTimeout(callback, delayMs);
-  return () => clearTimeout(timer);
-}
-
-async function* throwErrors(queue: AsyncIterable<ServerEvent | Error>): AsyncGenerator<ServerEvent> {
-  for await (const item of queue) {
-    if (item instanceof Error) throw item;
-    yield item;
+async function* readChunks(response: AsyncIterable<Buffer>, signal: AbortSignal): AsyncGenerator<Buffer> {
+  let bytes = 0;
+  try {
+    for await (const chunk of response) {
+      bytes += chunk.length;
+      if (bytes > RESPONSE_BYTES) throw new Error(`the response has more than ${RESPONSE_BYTES} bytes`);
+      yield chunk;
+    }
+  } catch (error) {
+    throw unreachable(signal.reason ?? error, 'unknown');
   }
 }
 
-function failure(message: string, sent = true): HttpFailure {
-  return { kind: 'failure', sent, reason: new Error(message) };
-}
-
-function toClusterError(outcome: HttpAnswer | HttpFailure): ClusterError {
-  if (outcome.kind === 'answer')
-    return new ClusterError(parseProblem(outcome.status, new TextDecoder().decode(outcome.body)));
+function unreachable(reason: unknown, outcome: Outcome): ClusterError {
+  const { message, name } = asError(reason);
   return new ClusterError({
     status: 0,
     code: 'unreachable',
-    detail: outcome.reason.message || outcome.reason.name,
-    outcome: outcome.sent ? 'unknown' : 'not_applied',
+    detail: message || name,
+    outcome,
     retryable: true,
   });
 }

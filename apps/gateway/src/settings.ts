@@ -11,8 +11,8 @@ import {
   portSetting,
   WHOLE_TLS,
 } from '@holdfast/service';
+import { isAllowListEntry } from '@holdfast/webhooks';
 import { z } from 'zod';
-import { isAllowListEntry } from './core/webhooks/allow-list.ts';
 
 /** The format of browsers: lowercase, without a path and without the default port. */
 const originSetting = z

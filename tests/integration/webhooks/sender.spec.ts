@@ -1,7 +1,6 @@
 import { once } from 'node:events';
+import { AllowList, type Resolve, WebhookSender } from '@holdfast/webhooks';
 import { expect, it, onTestFinished } from 'vitest';
-import { AllowList } from '../../../apps/gateway/src/core/webhooks/allow-list.ts';
-import { type Resolve, WebhookSender } from '../../../apps/gateway/src/core/webhooks/webhook-sender.ts';
 import { startReceiver } from '../../framework/webhook-receiver.ts';
 
 const LONG_MS = 600_000;

@@ -1,24 +1,22 @@
 /** The dispatchers of gateways on a simulated cluster, with receivers in virtual time. */
-import { WrappingKeys } from '@holdfast/access';
+import { SystemRecords, WrappingKeys } from '@holdfast/access';
 import type { DirectClient } from '@holdfast/client/direct';
 import { MESSAGE_BYTES_MAX, wait } from '@holdfast/coordination';
 import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { type CoordinationCluster, inCluster } from '@holdfast/sim/testing/coordination-cluster';
-import { expect, it } from 'vitest';
-import { WEBHOOK_HELD_BYTES_MAX } from '../../../apps/gateway/src/core/webhooks/queue-pusher.ts';
 import {
-  WEBHOOK_STALE_MS,
-  WebhookDispatcher,
-} from '../../../apps/gateway/src/core/webhooks/webhook-dispatcher.ts';
-import {
+  type SendResult,
   WEBHOOK_CONCURRENCY_MAX,
   WEBHOOK_CONCURRENCY_TOTAL_MAX,
+  WEBHOOK_HELD_BYTES_MAX,
+  WEBHOOK_STALE_MS,
+  WebhookDispatcher,
+  type WebhookRequest,
   WEBHOOKS_MAX,
   type WebhookSettings,
-} from '../../../apps/gateway/src/core/webhooks/webhook-record.ts';
-import type { WebhookRequest } from '../../../apps/gateway/src/core/webhooks/webhook-request.ts';
-import type { SendResult } from '../../../apps/gateway/src/core/webhooks/webhook-sender.ts';
-import { WebhookStore } from '../../../apps/gateway/src/core/webhooks/webhook-store.ts';
+  WebhookStore,
+} from '@holdfast/webhooks';
+import { expect, it } from 'vitest';
 
 const SETTINGS: WebhookSettings = {
   owner: { id: 'root', tenant: 'root' },
@@ -36,7 +34,12 @@ const ONE_NODE = { nodes: 1 };
 type Respond = (request: WebhookRequest) => { afterMs?: number; status?: number; retryAfter?: string };
 
 const storeOf = (db: DirectClient, world: CoordinationCluster): WebhookStore =>
-  new WebhookStore(db, world.addClientMachine(0).clock, new WrappingKeys('1'.repeat(64)));
+  new WebhookStore({
+    records: new SystemRecords(db),
+    keyspaces: db.keyspaceAdmin,
+    clock: world.addClientMachine(0).clock,
+    wrappingKeys: new WrappingKeys('1'.repeat(64)),
+  });
 
 /** The URL of the webhook is the name of its queue. */
 const set = (

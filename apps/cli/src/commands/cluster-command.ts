@@ -1,6 +1,12 @@
-import type { Cluster, ClusterStatus, Keyspaces, MembershipChange } from '@holdfast/client';
+import {
+  type Cluster,
+  type ClusterStatus,
+  HoldfastError,
+  type Keyspaces,
+  type MembershipChange,
+  PROTOCOL_VERSION_MAX,
+} from '@holdfast/client';
 import { type NodeId, nodeId } from '@holdfast/io';
-import { HoldfastError, PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { type Command, InvalidArgumentError } from 'commander';
 import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';
 import type { Output } from '../output.ts';

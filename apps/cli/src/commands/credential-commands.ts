@@ -1,9 +1,8 @@
 import { X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Grant } from '@holdfast/client';
+import { type Grant, KEY_BYTES_MAX, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/client';
 import { parseCertificates } from '@holdfast/service/certificates';
-import { KEY_BYTES_MAX, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { Argument, type Command } from 'commander';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, openGateway } from '../connection.ts';

@@ -47,7 +47,7 @@ async function importDenoKv(source: string, options: DenoKvOptions, output: Outp
     skip: 0,
     rowsPerSecond: rate,
     stopped: () => false,
-    onRefused(line, { message }) {
+    onRefused({ line, message }) {
       refused += 1;
       output.note(`entry ${line}: ${message}`);
     },

@@ -266,7 +266,7 @@ async function writeRows(
       journal: checkpoint,
       rowsPerSecond: rate,
       stopped: () => interrupted,
-      onRefused: (line, { code, message }) => refusals.add(line, code, message),
+      onRefused: ({ line, code, message }) => refusals.add(line, code, message),
       onProgress(rows) {
         settled = rows;
         progress.update(input.bytesRead, rows);

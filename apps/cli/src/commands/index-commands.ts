@@ -1,7 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Indexes, IndexInfo } from '@holdfast/client';
+import { afterChange, type Indexes, type IndexInfo } from '@holdfast/client';
 import { type Command, InvalidArgumentError } from 'commander';
-import { afterChange } from '@holdfast/wire';
 import { ClusterError, EXIT } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';

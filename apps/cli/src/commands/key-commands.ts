@@ -1,6 +1,6 @@
 import { createReadStream } from 'node:fs';
-import { readRevisionAt, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { randomUUID } from 'node:crypto';
+import { readRevisionAt, VALUE_BYTES_MAX } from '@holdfast/client';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
 import { connectionOptions, type ConnectionOptions } from '../connection.ts';

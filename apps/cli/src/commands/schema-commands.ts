@@ -1,9 +1,14 @@
 import { readFile } from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { RowViolation, SchemaInfo, Schemas } from '@holdfast/client';
+import {
+  afterChange,
+  HoldfastError,
+  type RowViolation,
+  type SchemaInfo,
+  type Schemas,
+} from '@holdfast/client';
 import { parseVerbatimJson } from '@holdfast/json';
-import { afterChange, HoldfastError } from '@holdfast/wire';
 import type { Command } from 'commander';
 import { ClusterError, EXIT } from '../cluster-error.ts';
 import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';

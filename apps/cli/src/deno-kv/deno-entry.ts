@@ -1,5 +1,5 @@
+import { TTL_MS_MAX } from '@holdfast/client';
 import { type KvValue, toStoredForm, ValueEncoding } from '@holdfast/deno-kv';
-import { TTL_MS_MAX } from '@holdfast/wire';
 import type { Numbered } from '../rows/import-rows.ts';
 import { UsageError } from '../usage-error.ts';
 

@@ -125,7 +125,7 @@ async function* keys(gateway: HttpConnection, plain: string, folder: string): As
 async function* tags(gateway: HttpConnection, path: string): AsyncGenerator<Finding> {
   await gateway.request({ method: 'PUT', path, headers: { 'content-type': 'text/plain' }, body: TEXT });
   const response = await gateway.request({ method: 'GET', path, headers: { 'accept-encoding': 'gzip' } });
-  const etag = response.header('etag');
+  const etag = response.headers.etag;
   if (etag === undefined) {
     yield { ok: false, text: 'ETag is removed from responses: use Holdfast-Revision, or do not compress' };
     return;
@@ -163,7 +163,7 @@ async function* watch(
 ): AsyncGenerator<Finding> {
   const from = await gateway.request({ method: 'PUT', path: `${plain}watch`, body: '0' });
   const stop = AbortSignal.timeout(WATCH_MS_MAX + holdMs);
-  const changes = sendPuts(gateway, `${folder}watch`, Number(from.header('holdfast-revision')) - 1, stop);
+  const changes = sendPuts(gateway, `${folder}watch`, Number(from.headers['holdfast-revision']) - 1, stop);
   const delays: number[] = [];
   try {
     await changes.next();
@@ -199,7 +199,7 @@ async function* sendPuts(
   const path = `${KEYSPACE}/watch?${prefixQuery(prefix)}`;
   const request = { method: 'GET', path, headers: { 'last-event-id': String(from) } } as const;
   try {
-    for await (const { type, data } of gateway.events(request, WATCH_SILENCE_MS, signal)) {
+    for await (const { event: type, data } of gateway.events(request, WATCH_SILENCE_MS, signal)) {
       if (type === 'end') throw new ClusterError(JSON.parse(data) as Record<string, unknown>);
       if (type === 'put') yield;
     }

@@ -1,4 +1,5 @@
 /** Files of plain documents, in which a field has the key: `--key <field>`. */
+import { isJsonType } from '@holdfast/client';
 import {
   findField,
   type Format,
@@ -10,7 +11,6 @@ import {
   type Unreadable,
 } from '@holdfast/import';
 import { findJsonProblem } from '@holdfast/json';
-import { isJsonType } from '@holdfast/wire';
 import type { Row } from '../store/store.ts';
 import { UsageError } from '../usage-error.ts';
 import type { Numbered } from './import-rows.ts';

@@ -1,6 +1,6 @@
 import { hash, randomUUID } from 'node:crypto';
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
-import { IDEMPOTENCY_WINDOW_MS } from '@holdfast/wire';
+import { IDEMPOTENCY_WINDOW_MS } from '@holdfast/client';
 import { UsageError } from '../usage-error.ts';
 import type { ImportJournal } from './import-rows.ts';
 import { checkSameKeyspace } from './same-keyspace.ts';

@@ -1,6 +1,6 @@
+import { isJsonType } from '@holdfast/client';
 import { parseTime } from '@holdfast/import';
 import { parseVerbatimJson } from '@holdfast/json';
-import { isJsonType } from '@holdfast/wire';
 import type { Entry, Row } from '../store/store.ts';
 
 const TEXT_TYPE = /^text\/[^;]+(?:;\s*charset="?utf-8"?\s*)?$/i;

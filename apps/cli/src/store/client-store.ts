@@ -1,9 +1,10 @@
 import {
-  BatchError,
   bytes as asBytes,
+  BatchError,
   type Client,
   Condition,
   encodeFieldCondition,
+  hasCode,
   HoldfastError,
   type Keyspace,
   type KeyspaceInfo,
@@ -11,9 +12,12 @@ import {
   OpKind,
   type OpResult,
   type PutOperation,
+  toPatchFlags,
+  TTL_MS_MAX,
+  userKeyspace,
 } from '@holdfast/client';
+import type { WriteFailure } from '@holdfast/import';
 import { EMPTY_BYTES } from '@holdfast/io';
-import { hasCode, toPatchFlags, TTL_MS_MAX, userKeyspace } from '@holdfast/wire';
 import { toClusterError, isOfConnection } from '../client-error.ts';
 import { type ConnectionOptions, connectTo, isGateway, resolveTarget } from '../connection.ts';
 import {
@@ -25,7 +29,6 @@ import {
   type ScanOptions,
   type StoredValue,
   type WatchOptions,
-  type WriteFailure,
   type IncrementOptions,
   type WriteOptions,
   toTtlMs,
@@ -196,7 +199,7 @@ export class ClientStore implements AsyncDisposable {
       if (!(result instanceof HoldfastError)) return undefined;
       const failure = toClusterError(result);
       const { code, message, retryable } = failure;
-      return { code, message, retryable, connectionError: isOfConnection(result) ? failure : undefined };
+      return { code, message, retryable, fatal: isOfConnection(result) ? failure : undefined };
     });
   }
 

@@ -59,16 +59,6 @@ export interface ScanOptions extends ReadOptions {
   readonly limit?: number | undefined;
 }
 
-/** The error of one write in a batch. */
-export interface WriteFailure {
-  readonly code: string;
-  readonly message: string;
-  /** Whether a repetition is safe and may succeed. */
-  readonly retryable: boolean;
-  /** Set if the connection or its token is the cause, so that any other write would fail too. */
-  readonly connectionError?: Error | undefined;
-}
-
 /** An event of a watch. `bytes` and `contentType` are empty unless it is a put. */
 export interface Change {
   readonly type: 'put' | 'delete' | 'expire';
@@ -106,6 +96,3 @@ export function toTtlMs({ expiresAtMs }: Entry): number | 'never' {
 export function hasExpired({ expiresAtMs = Number.POSITIVE_INFINITY }: Entry): boolean {
   return expiresAtMs <= Date.now();
 }
-
-/** Most entries that are written together. */
-export const PUT_MANY_MAX = 500;

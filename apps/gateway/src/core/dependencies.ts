@@ -7,7 +7,7 @@ import type { CursorSecret } from './cursors/cursor-secret.ts';
 import type { QueueMetrics } from './queue-metrics.ts';
 import type { StoreClient } from './store-client.ts';
 import type { RequestTraces } from './tracing/request-traces.ts';
-import type { Webhooks } from './webhooks/webhooks.ts';
+import type { Webhooks } from './webhooks.ts';
 
 /** The injection token of {@link Dependencies}. `CoreModule` does not export it, so no controller can inject it. */
 export const DEPENDENCIES = Symbol('Dependencies');

@@ -30,3 +30,12 @@ export type { CsvDialect } from './csv-dialect.ts';
 export { parseCsv } from './parse-csv.ts';
 export { parseTime } from './parse-time.ts';
 export { splitLines } from './split-lines.ts';
+export {
+  type Counted,
+  IMPORT_BATCH_ROWS_MAX,
+  type Refusal,
+  type WriteFailure,
+  type WriteOutcome,
+  writeRows,
+  type WriteRowsOptions,
+} from './write-rows.ts';

@@ -86,5 +86,5 @@ export { CurrentCaller, permitRight, RightsGuard } from './http/rights-guard.ts'
 export { newApiKey } from './api-keys/api-key-token.ts';
 export { TENANT_METRICS, TenantMetrics } from './usage/tenant-metrics.ts';
 export { sumOfUsage, USAGE_FIELDS, type UsageCounts } from './usage/usage.ts';
-export { USAGE_WRITE_MS, UsageStore } from './usage/usage-store.ts';
+export { UsageStore } from './usage/usage-store.ts';
 export { getRecordReader, scopedKey } from './grants/scoped-key.ts';

@@ -579,6 +579,7 @@ export const WITHOUT_CASE: Readonly<Record<string, readonly string[]>> = {
       'libs/server/access/src/dynamodb/ *',
       'apps/cli/ *',
       'libs/features/import/ *',
+      'libs/features/webhooks/ *',
       'libs/features/deno-kv/ *',
       'libs/features/dynamodb/ *',
       ...ids('schema/', 'PARTITION_KEY_BYTES SORT_KEY_BYTES'),

@@ -2,11 +2,12 @@ import {
   chooseColumn,
   COLUMN_TYPES,
   type ColumnType,
-  type CsvOptions,
   createKeyPrefix,
+  type CsvOptions,
   inferColumns,
   type InferredColumn,
   type KeyedDocument,
+  type Refusal,
   type Unreadable,
 } from '@holdfast/import';
 import { createDefinition, Schema } from '@holdfast/schema';
@@ -25,7 +26,7 @@ import { Modal } from '../parts/modal.tsx';
 import { Problem } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
 import { checkKeys, type ImportPlan, isCsv, type Pass, readBytes, readDocuments } from './read-file.ts';
-import { type Refusal, writeDocuments } from './write-documents.ts';
+import { writeDocuments } from './write-documents.ts';
 
 /** The records from which the fields of JSON come, and those that the preview shows. */
 const SAMPLED = 100;

@@ -1,22 +1,19 @@
-import type { KeyedDocument, Unreadable } from '@holdfast/import';
+import {
+  IMPORT_BATCH_ROWS_MAX,
+  type KeyedDocument,
+  type Refusal,
+  type Unreadable,
+  type WriteOutcome,
+  writeRows,
+} from '@holdfast/import';
 import { mayHaveApplied, type Problem, request, RequestError } from '../api/request.ts';
 import { once } from '../data/gateway.ts';
 import { isStrong } from '../keyspaces/keyspaces.ts';
 
-const BATCH_ROWS = 500;
 /** The admin app forwards bodies of up to 2 MiB, which leaves room for the keys. A document has at most this size too. */
 const BATCH_BYTES = 1024 * 1024;
-const TRIES = 8;
 /** Of one request whose response is lost. */
 const SENDS = 3;
-const RETRY_MS = { base: 100, cap: 2000 } as const;
-
-/** A line of the report, as `holdfast import --report` writes it. */
-export interface Refusal {
-  readonly line: number;
-  readonly code: string;
-  readonly message: string;
-}
 
 interface WriteOptions {
   readonly keyspace: string;
@@ -26,71 +23,71 @@ interface WriteOptions {
   readonly onRefused: (refusal: Refusal) => void;
 }
 
-/** Writes one batch after the other, so rows with the same key keep their order. @throws Error when the cluster fails, or an outcome is unknown */
+/** Writes documents through the admin app, one batch at a time. @throws Error when the cluster fails, or an outcome is unknown */
 export async function writeDocuments(
   records: AsyncIterable<KeyedDocument | Unreadable>,
-  options: WriteOptions,
+  { keyspace, signal, onWritten, onRefused }: WriteOptions,
 ): Promise<void> {
-  /** The first records of their keys, then the second ones, and so on. */
-  let batches: KeyedDocument[][] = [];
-  const occurrences = new Map<string, number>();
-  let [rows, bytes] = [0, 0];
-  const send = async (): Promise<void> => {
-    for (const batch of batches) await writeBatch(batch, options);
-    occurrences.clear();
-    [batches, rows, bytes] = [[], 0, 0];
+  const write = async (batch: readonly KeyedDocument[]): Promise<WriteOutcome[]> => {
+    signal.throwIfAborted();
+    // A document of this size is alone in its batch.
+    if (sizeOf(batch[0]) > 1.5 * BATCH_BYTES)
+      return [{ code: 'HF_VALUE_TOO_LARGE', message: 'it is larger than a row can be', retryable: false }];
+    const failures = await sendBatch(keyspace, batch);
+    onWritten(failures.filter((failure) => failure === undefined).length);
+    const unknown = failures.find((failure) => failure !== undefined && mayHaveApplied(failure));
+    if (unknown === undefined) return failures.map(toOutcome);
+    const lines = batch.map(({ line }) => line);
+    throw new Error(
+      `${unknown.message}. Further rows of the lines ${Math.min(...lines)} to ${Math.max(...lines)} may have been written`,
+    );
   };
-  for await (const record of records) {
-    const { line } = record;
-    if ('reason' in record) {
-      options.onRefused({ line, code: 'HF_BAD_REQUEST', message: record.reason });
-      continue;
-    }
-    // In the body, a character of a key takes at most six bytes.
-    const size = record.bytes.length + 6 * record.key.length;
-    if (size > 1.5 * BATCH_BYTES) {
-      options.onRefused({ line, code: 'HF_VALUE_TOO_LARGE', message: 'it is larger than a row can be' });
-      continue;
-    }
-    if (rows === BATCH_ROWS || bytes + size > BATCH_BYTES) await send();
-    const earlier = occurrences.get(record.key) ?? 0;
-    occurrences.set(record.key, earlier + 1);
-    (batches[earlier] ??= []).push(record);
-    rows++;
-    bytes += size;
-  }
-  await send();
+  await writeRows<KeyedDocument>(postponeRepeatedKeys(records), {
+    write,
+    keyOf: ({ key }) => key,
+    sizeOf,
+    batchBytesMax: BATCH_BYTES,
+    concurrency: 1,
+    onRefused,
+  });
 }
 
-/** Repeats only what was certainly not written, because a late copy could overwrite a later write. */
-async function writeBatch(batch: readonly KeyedDocument[], options: WriteOptions): Promise<void> {
-  const { keyspace, signal, onWritten, onRefused } = options;
-  for (let [left, tries] = [batch, 1]; left.length > 0; tries++) {
-    signal.throwIfAborted();
-    const failures = await sendBatch(keyspace, left);
-    onWritten(failures.filter((failure) => failure === undefined).length);
-    const again: KeyedDocument[] = [];
-    let fatal: Error | undefined;
-    for (const [i, failure] of failures.entries()) {
-      if (failure === undefined) continue;
-      if (mayHaveApplied(failure)) {
-        const lines = `${left[0].line} to ${left.at(-1)?.line}`;
-        fatal = new Error(`${failure.message}. Further rows of the lines ${lines} may have been written`);
-      } else if (failure.isRetryable && tries < TRIES) again.push(left[i]);
-      else if (
-        failure.isRetryable ||
-        failure.status >= 500 ||
-        failure.status === 401 ||
-        failure.code === 'HF_KEYSPACE_NOT_FOUND'
-      )
-        fatal ??= failure;
-      else onRefused({ line: left[i].line, code: failure.code, message: failure.message });
+/** In the body of a request, a character of a key takes at most six bytes. */
+function sizeOf({ bytes, key }: KeyedDocument): number {
+  return bytes.length + 6 * key.length;
+}
+
+function toOutcome(failure: RequestError | undefined): WriteOutcome {
+  if (failure === undefined) return 'written';
+  const { code, message, status, isRetryable } = failure;
+  const isFatal = isRetryable || status >= 500 || status === 401 || code === 'HF_KEYSPACE_NOT_FOUND';
+  return { code, message, retryable: isRetryable, fatal: isFatal ? failure : undefined };
+}
+
+/**
+ * Reorders nearby records: the first of each key, then the second of each, and so on. A repeated key ends a batch, so a file that is
+ * sorted by its keys would otherwise take a request for each repetition, and the admin app limits the rate of requests.
+ */
+async function* postponeRepeatedKeys(
+  records: AsyncIterable<KeyedDocument | Unreadable>,
+): AsyncGenerator<KeyedDocument | Unreadable> {
+  const byOccurrence: (KeyedDocument | Unreadable)[][] = [];
+  const occurrences = new Map<string, number>();
+  let [rows, bytes] = [0, 0];
+  for await (const record of records) {
+    let earlier = 0;
+    if (!('reason' in record)) {
+      earlier = occurrences.get(record.key) ?? 0;
+      occurrences.set(record.key, earlier + 1);
+      bytes += sizeOf(record);
     }
-    if (fatal !== undefined) throw fatal;
-    left = again;
-    if (left.length > 0)
-      await new Promise((resolve) => setTimeout(resolve, Math.min(RETRY_MS.cap, RETRY_MS.base * 2 ** tries)));
+    (byOccurrence[earlier] ??= []).push(record);
+    if (++rows < IMPORT_BATCH_ROWS_MAX && bytes < BATCH_BYTES) continue;
+    yield* byOccurrence.splice(0).flat();
+    occurrences.clear();
+    [rows, bytes] = [0, 0];
   }
+  yield* byOccurrence.flat();
 }
 
 /** The failure of each row; undefined if it was written. After a lost response, it is sent again with the same idempotency key. */

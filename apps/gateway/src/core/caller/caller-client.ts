@@ -39,7 +39,7 @@ import { endOwner, type OwnedResources } from './owned-resources.ts';
 import { isCoordinated, mayKnow, recordedWrite } from './recorded-write.ts';
 import type { CallerRequest, Services } from './services.ts';
 import type { StoreClient } from '../store-client.ts';
-import type { Webhooks } from '../webhooks/webhooks.ts';
+import type { Webhooks } from '../webhooks.ts';
 import { bindTables } from './caller-tables.ts';
 
 /** An operation on keys of keyspaces that it names. */

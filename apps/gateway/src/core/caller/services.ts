@@ -4,7 +4,7 @@ import type { DynamoDb } from '@holdfast/dynamodb';
 import type { QueueMetrics } from '../queue-metrics.ts';
 import type { SlowQueryLog } from '../slow-query-log.ts';
 import type { StoreClient } from '../store-client.ts';
-import type { Webhooks } from '../webhooks/webhooks.ts';
+import type { Webhooks } from '../webhooks.ts';
 import type { KeyspaceNames } from './keyspace-names.ts';
 
 export const SERVICES = Symbol('Services');

@@ -1,11 +1,11 @@
-import { z } from 'zod';
 import {
   WEBHOOK_CONCURRENCY_MAX,
   WEBHOOK_FORMATS,
   WEBHOOK_OVERLAP_MS_MAX,
   WEBHOOK_TIMEOUT_MS_MAX,
   WEBHOOK_URL_CHARS_MAX,
-} from '../../core/webhooks/webhook-record.ts';
+} from '@holdfast/webhooks';
+import { z } from 'zod';
 import { ownerSchema } from '../coordination/coordination-schema.ts';
 
 export const settingsSchema = z.strictObject({

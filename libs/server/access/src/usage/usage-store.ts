@@ -1,4 +1,4 @@
-import { asError } from '@holdfast/io';
+import { asError, type Clock, PeriodicTask } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
 import { z } from 'zod';
@@ -7,7 +7,7 @@ import type { SystemRecords } from '../cluster/system-records.ts';
 import { sumOfUsage, type Usage, USAGE_FIELDS, type UsageCounts, type UsageField } from './usage.ts';
 
 /** Interval for storing usage, in milliseconds. A killed process loses at most this much. */
-export const USAGE_WRITE_MS = 10_000;
+const USAGE_WRITE_MS = 10_000;
 /** How long usage is kept, in milliseconds: 400 days, so that a year can be compared with the previous one. */
 const KEPT_MS = 400 * 86_400_000;
 /** Most concurrent writes. */
@@ -56,6 +56,17 @@ export class UsageStore {
     this.#accounts = accounts;
     this.#process = process;
     this.#log = log;
+  }
+
+  /** Calls {@link write} at intervals, and once more when the result is closed. */
+  writePeriodically(clock: Pick<Clock, 'schedule'>): { close(): Promise<void> } {
+    const task = new PeriodicTask({ clock, intervalMs: USAGE_WRITE_MS, run: () => this.write() }).start();
+    return {
+      close: () => {
+        task.close();
+        return this.write();
+      },
+    };
   }
 
   /** Writes all changed records. Failed writes are repeated with the next call. Never throws. */

@@ -1,14 +1,24 @@
-import type { ClusterConnection, SecretHolder, WrappingKeys } from '@holdfast/access';
+import {
+  type ClusterConnection,
+  type SecretHolder,
+  SystemRecords,
+  type WrappingKeys,
+} from '@holdfast/access';
 import type { CallOptions } from '@holdfast/client';
 import type { Logger, Metric, MetricSource, MetricsText } from '@holdfast/telemetry';
-import type { QueueMetrics } from '../queue-metrics.ts';
-import { AllowList } from './allow-list.ts';
-import type { PushObserver } from './queue-pusher.ts';
-import type { Settlement } from './settlement.ts';
-import { WebhookDispatcher } from './webhook-dispatcher.ts';
-import type { WebhookRecord, WebhookSettings } from './webhook-record.ts';
-import { WebhookSender } from './webhook-sender.ts';
-import { type ChangedWebhook, type QueueName, WebhookStore } from './webhook-store.ts';
+import {
+  AllowList,
+  type ChangedWebhook,
+  type PushObserver,
+  type QueueName,
+  type Settlement,
+  WebhookDispatcher,
+  type WebhookRecord,
+  WebhookSender,
+  type WebhookSettings,
+  WebhookStore,
+} from '@holdfast/webhooks';
+import type { QueueMetrics } from './queue-metrics.ts';
 
 /** The least time between two warnings, in milliseconds. An outage fails every slot of every webhook. */
 const WARNING_PAUSE_MS = 10_000;
@@ -43,7 +53,12 @@ export class Webhooks implements MetricSource, SecretHolder {
     queueMetrics: Pick<QueueMetrics, 'used'>,
     log: Logger,
   ) {
-    const store = (this.#store = new WebhookStore(client, clock, wrappingKeys));
+    const store = (this.#store = new WebhookStore({
+      records: new SystemRecords(client),
+      keyspaces: client.keyspaceAdmin,
+      clock,
+      wrappingKeys,
+    }));
     const sender = (this.#sender = new WebhookSender(new AllowList(options.webhookAllow)));
     let quietUntilMs = 0;
     const observer: PushObserver = {

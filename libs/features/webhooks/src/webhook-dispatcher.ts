@@ -1,12 +1,11 @@
 import { setMaxListeners } from 'node:events';
-import { wait } from '@holdfast/coordination';
-import { asError } from '@holdfast/io';
+import { PeriodicTask } from '@holdfast/io';
 import { type PushGroup, type PushWorld, QueuePusher } from './queue-pusher.ts';
 import { WEBHOOK_CONCURRENCY_TOTAL_MAX } from './webhook-record.ts';
 import type { StoredWebhook } from './webhook-store.ts';
 
 /** How often a gateway checks whether a webhook has changed, in milliseconds. */
-export const WEBHOOK_POLL_MS = 1000;
+const WEBHOOK_POLL_MS = 1000;
 /** A gateway that could not check for so long stops sending, because a webhook may have been deleted, in milliseconds. */
 export const WEBHOOK_STALE_MS = 30_000;
 /** How long requests in progress may continue when the gateway stops, in milliseconds. */
@@ -18,17 +17,25 @@ export class WebhookDispatcher {
   readonly #pushers = new Map<string, QueuePusher>();
   /** Including those that have been replaced, and still settle their messages. */
   readonly #running = new Set<Promise<void>>();
-  readonly #closing = new AbortController();
+  readonly #polls: PeriodicTask;
   readonly #abandon = new AbortController();
   readonly #group: PushGroup = { abandon: this.#abandon.signal, heldBytes: 0 };
   /** The revision of the last change that the pushers reflect. */
   #revision: number | undefined;
-  #wake: (() => void) | undefined;
+  /** When the last poll succeeded, on the monotonic clock. */
+  #checkedMs: number;
 
   constructor(world: PushWorld) {
     this.#world = world;
     setMaxListeners(WEBHOOK_CONCURRENCY_TOTAL_MAX, this.#abandon.signal);
-    void this.#run();
+    this.#checkedMs = world.clock.monotonicMs();
+    this.#polls = new PeriodicTask({
+      clock: world.clock,
+      intervalMs: WEBHOOK_POLL_MS,
+      run: () => this.#poll(),
+      failed: (error) => this.#pollFailed(error),
+    });
+    this.#polls.startNow();
   }
 
   /** The webhooks that this gateway knows. */
@@ -38,41 +45,34 @@ export class WebhookDispatcher {
 
   /** Checks for changes without waiting for the next poll. */
   wake(): void {
-    this.#wake?.();
+    this.#polls.wake();
   }
 
   /** Resolves when all messages are settled. Those whose requests were cut off keep their attempts. */
   async close(): Promise<void> {
-    this.#closing.abort();
+    this.#polls.close();
     this.#apply([]);
     const cancel = this.#world.clock.schedule(DRAIN_MS, () => this.#abandon.abort());
     await Promise.all(this.#running);
     cancel();
   }
 
-  async #run(): Promise<void> {
-    const { store, clock, observer } = this.#world;
-    const { signal } = this.#closing;
-    for (let checkedMs = clock.monotonicMs(); !signal.aborted;) {
-      try {
-        // A replica that is cut off would never show a deletion.
-        const revision = await store.findLastChange(this.#pushers.size > 0 ? 'strong' : 'eventual');
-        const webhooks = revision === this.#revision ? undefined : await store.listAll();
-        if (signal.aborted) return;
-        if (webhooks !== undefined) this.#apply(webhooks);
-        [this.#revision, checkedMs] = [revision, clock.monotonicMs()];
-      } catch (error) {
-        if (this.#pushers.size > 0) observer.failed(asError(error));
-        if (clock.monotonicMs() - checkedMs >= WEBHOOK_STALE_MS) {
-          this.#apply([]);
-          this.#revision = undefined;
-        }
-      }
-      await wait(clock, WEBHOOK_POLL_MS, signal, (wake) => {
-        this.#wake = wake;
-        return () => (this.#wake = undefined);
-      }).catch(() => undefined);
-    }
+  async #poll(): Promise<void> {
+    const { store, clock } = this.#world;
+    // A replica that is cut off would never show a deletion.
+    const revision = await store.findLastChange(this.#pushers.size > 0 ? 'strong' : 'eventual');
+    const webhooks = revision === this.#revision ? undefined : await store.listAll();
+    if (this.#polls.isClosed) return;
+    if (webhooks !== undefined) this.#apply(webhooks);
+    [this.#revision, this.#checkedMs] = [revision, clock.monotonicMs()];
+  }
+
+  #pollFailed(error: Error): void {
+    const { clock, observer } = this.#world;
+    if (this.#pushers.size > 0) observer.failed(error);
+    if (clock.monotonicMs() - this.#checkedMs < WEBHOOK_STALE_MS) return;
+    this.#apply([]);
+    this.#revision = undefined;
   }
 
   #apply(webhooks: readonly StoredWebhook[]): void {

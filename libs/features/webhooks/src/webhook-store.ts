@@ -1,11 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
-import { type Rewrapped, SystemRecords, type WrappingKeys } from '@holdfast/access';
 import { companionName, keyspaceRecordKey, WEBHOOK_CHANGES_KEY, WEBHOOK_PREFIX } from '@holdfast/catalog';
 import type { CallOptions } from '@holdfast/client';
 import { type Clock, type KeyspaceId, keyspaceId, keyText, Slots } from '@holdfast/io';
 import { badRequest, HoldfastError, keyspaceNotFound } from '@holdfast/wire';
-import type { StoreClient } from '../store-client.ts';
+import type { RecordStore, SecretWrapper, WebhookStoreParts } from './store-parts.ts';
 import {
   listValidSecrets,
   rotateSecrets,
@@ -44,20 +43,16 @@ export interface ChangedWebhook {
  * serial, and one read tells whether there was any. The deadline of a call applies to each of its steps.
  */
 export class WebhookStore {
-  readonly #records: SystemRecords;
-  readonly #keyspaces: StoreClient['keyspaceAdmin'];
+  readonly #records: RecordStore;
+  readonly #keyspaces: WebhookStoreParts['keyspaces'];
   readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
-  readonly #keys: WrappingKeys;
+  readonly #keys: SecretWrapper;
   readonly #mutex = new Slots(1);
 
-  constructor(
-    client: Pick<StoreClient, 'execute' | 'keyspaceAdmin'>,
-    clock: Pick<Clock, 'wallMs' | 'monotonicMs'>,
-    keys: WrappingKeys,
-  ) {
-    this.#keys = keys;
-    this.#records = new SystemRecords(client);
-    this.#keyspaces = client.keyspaceAdmin;
+  constructor({ records, keyspaces, clock, wrappingKeys }: WebhookStoreParts) {
+    this.#keys = wrappingKeys;
+    this.#records = records;
+    this.#keyspaces = keyspaces;
     this.#clock = clock;
   }
 
@@ -134,8 +129,8 @@ export class WebhookStore {
     );
   }
 
-  /** See `SecretHolder.rewrap`. */
-  async rewrap(result: Rewrapped): Promise<void> {
+  /** Wraps all secrets with the active key. Adds to `result` the number of changed webhooks, and those that no key unwraps. */
+  async rewrap(result: { rewrapped: number; readonly unreadable: string[] }): Promise<void> {
     for (const { key, record } of await this.listAll()) {
       const queue = { keyspace: record.keyspace, name: record.queue };
       const context = toContext(queue);

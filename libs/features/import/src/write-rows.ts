@@ -1,0 +1,214 @@
+import { equalJitterMs, Prng } from '@holdfast/io';
+import type { Unreadable } from './input.ts';
+
+/** The most rows that an import writes in one batch. */
+export const IMPORT_BATCH_ROWS_MAX = 500;
+const ATTEMPTS_MAX = 8;
+const RETRY_MS = { base: 100, cap: 2000 };
+
+/** A row that was not written, as a line of the report of an import. */
+export interface Refusal {
+  readonly line: number;
+  readonly code: string;
+  readonly message: string;
+}
+
+/** Why the write of one row has failed. */
+export interface WriteFailure {
+  readonly code: string;
+  readonly message: string;
+  /** A retry may succeed, and the row was certainly not written. Otherwise a late copy could overwrite a later write. */
+  readonly retryable: boolean;
+  /** Ends the import, unless the row is retried. Without it, only this row is refused. */
+  readonly fatal?: Error | undefined;
+}
+
+/** The result for one row. A skipped row counts neither as written nor as refused. */
+export type WriteOutcome = 'written' | 'skipped' | WriteFailure;
+
+interface SourceRow {
+  readonly line: number;
+}
+
+/** A row with its number among all records of the input, from 1. */
+export type Counted<Row> = Row & { readonly number: number };
+
+export interface WriteRowsOptions<Row> {
+  /** Sends rows with distinct keys, and returns the outcome of each, in order. An error ends the import. */
+  readonly write: (rows: readonly Counted<Row>[]) => Promise<readonly WriteOutcome[]>;
+  readonly keyOf: (row: Row) => string;
+  /** The bytes that a row adds to a batch. */
+  readonly sizeOf: (row: Row) => number;
+  /** A larger row is sent by itself. */
+  readonly batchBytesMax: number;
+  /** The most batches in flight. With 1, the input is read only between batches. */
+  readonly concurrency: number;
+  /** The number of records at the start of the input that are ignored. Defaults to 0. */
+  readonly skip?: number;
+  /** By default, there is no limit. */
+  readonly rowsPerSecond?: number | undefined;
+  /** Called for each row that is unreadable or that the cluster rejects permanently, in the order of the input. */
+  readonly onRefused: (refusal: Refusal) => void;
+  /** Called before the rows up to this number are sent. An error ends the import. */
+  readonly onSending?: (rows: number) => void;
+  /** Called when all rows up to this number have their final outcome. */
+  readonly onProgress?: (rows: number) => void;
+  /** Ends the input early. The rows that have been read are still written. */
+  readonly stopped?: () => boolean;
+}
+
+export interface WriteCounts {
+  written: number;
+  skipped: number;
+}
+
+/**
+ * Writes rows in concurrent batches, and retries temporary failures. Rows with the same key keep their order: the second one waits for
+ * the first. A row whose unique value is taken is retried after all earlier rows, because one of them may give the value up.
+ *
+ * @throws the error of the input, of a callback or of a fatal failure, once no batch is in flight
+ */
+export function writeRows<Row extends SourceRow>(
+  rows: AsyncIterable<Row | Unreadable>,
+  options: WriteRowsOptions<Row>,
+): Promise<WriteCounts> {
+  return new BatchWriter(options).run(rows);
+}
+
+class Batch<Row> {
+  readonly rows: Counted<Row>[] = [];
+  readonly keys = new Set<string>();
+  /** The records that were unreadable. */
+  readonly refusals: Refusal[] = [];
+  bytes = 0;
+
+  get length(): number {
+    return this.rows.length + this.refusals.length;
+  }
+}
+
+type Failures<Row> = Map<Counted<Row>, WriteFailure>;
+
+class BatchWriter<Row extends SourceRow> {
+  readonly #options: WriteRowsOptions<Row>;
+  /** In the order of the input. No two of them have a key in common. */
+  readonly #inFlight: {
+    readonly batch: Batch<Row>;
+    readonly lastRow: number;
+    readonly failures: Promise<Failures<Row>>;
+  }[] = [];
+  readonly #counts: WriteCounts = { written: 0, skipped: 0 };
+  readonly #random = new Prng(Math.floor(Math.random() * 2 ** 32));
+  readonly #startedMs = performance.now();
+  #sent = 0;
+
+  constructor(options: WriteRowsOptions<Row>) {
+    this.#options = options;
+  }
+
+  async run(rows: AsyncIterable<Row | Unreadable>): Promise<WriteCounts> {
+    const {
+      keyOf,
+      sizeOf,
+      batchBytesMax,
+      skip = 0,
+      rowsPerSecond = Number.POSITIVE_INFINITY,
+      stopped,
+    } = this.#options;
+    // Four batches per second keep a limited rate even.
+    const rowsMax = Math.max(1, Math.min(IMPORT_BATCH_ROWS_MAX, Math.ceil(rowsPerSecond / 4)));
+    let batch = new Batch<Row>();
+    const flush = async (): Promise<void> => {
+      if (batch.length > 0) await this.#send(batch);
+      batch = new Batch();
+    };
+    let number = 0;
+    try {
+      for await (const row of rows) {
+        if (++number <= skip) continue;
+        if (stopped?.() === true) break;
+        if (batch.length >= rowsMax) await flush();
+        if ('reason' in row) {
+          batch.refusals.push({ line: row.line, code: 'HF_BAD_REQUEST', message: row.reason });
+          continue;
+        }
+        const [key, size] = [keyOf(row), sizeOf(row)];
+        if ((batch.bytes > 0 && batch.bytes + size > batchBytesMax) || batch.keys.has(key)) await flush();
+        batch.rows.push({ ...row, number });
+        batch.keys.add(key);
+        batch.bytes += size;
+      }
+      await flush();
+      while (this.#inFlight.length > 0) await this.#settleOldest();
+      return this.#counts;
+    } finally {
+      await Promise.allSettled(this.#inFlight.map(({ failures }) => failures));
+    }
+  }
+
+  async #send(batch: Batch<Row>): Promise<void> {
+    const { concurrency, skip = 0, rowsPerSecond, onSending } = this.#options;
+    const keys = [...batch.keys];
+    const sharesKey = (): boolean =>
+      this.#inFlight.some((other) => keys.some((key) => other.batch.keys.has(key)));
+    while (this.#inFlight.length >= concurrency || sharesKey()) await this.#settleOldest();
+    if (rowsPerSecond !== undefined)
+      await sleep(this.#startedMs + (this.#sent / rowsPerSecond) * 1000 - performance.now());
+    this.#sent += batch.length;
+    const lastRow = skip + this.#sent;
+    onSending?.(lastRow);
+    const failures = this.#write(batch.rows);
+    // Its error is thrown when the batch is settled.
+    failures.catch(() => undefined);
+    this.#inFlight.push({ batch, lastRow, failures });
+    if (concurrency === 1) await this.#settleOldest();
+  }
+
+  async #settleOldest(): Promise<void> {
+    const [oldest] = this.#inFlight.splice(0, 1);
+    const { batch, lastRow } = oldest;
+    const failures = await oldest.failures;
+    const taken = batch.rows.filter((row) => failures.get(row)?.code === 'HF_NOT_UNIQUE');
+    for (const row of taken) failures.delete(row);
+    const refusals = [...failures, ...(await this.#writeInOrder(taken))].map(
+      ([{ line }, { code, message }]) => ({ line, code, message }),
+    );
+    for (const refusal of [...batch.refusals, ...refusals].sort((a, b) => a.line - b.line))
+      this.#options.onRefused(refusal);
+    this.#options.onProgress?.(lastRow);
+  }
+
+  /** Writes rows that can depend on each other's unique values. */
+  async #writeInOrder(rows: readonly Counted<Row>[]): Promise<Failures<Row>> {
+    // Usually they are all duplicates, which one batch shows.
+    const failures = await this.#write(rows);
+    if (failures.size === rows.length) return failures;
+    for (const row of rows) {
+      if (!failures.delete(row)) continue;
+      const failure = (await this.#write([row])).get(row);
+      if (failure !== undefined) failures.set(row, failure);
+    }
+    return failures;
+  }
+
+  /** @returns the failures that retries have not resolved */
+  async #write(rows: readonly Counted<Row>[]): Promise<Failures<Row>> {
+    const failures: Failures<Row> = new Map();
+    for (let [pending, attempt] = [rows, 1]; pending.length > 0; attempt++) {
+      const retried: Counted<Row>[] = [];
+      for (const [i, outcome] of (await this.#options.write(pending)).entries()) {
+        if (typeof outcome === 'string') this.#counts[outcome]++;
+        else if (outcome.retryable && attempt < ATTEMPTS_MAX) retried.push(pending[i]);
+        else if (outcome.fatal === undefined) failures.set(pending[i], outcome);
+        else throw outcome.fatal;
+      }
+      pending = retried;
+      if (pending.length > 0) await sleep(equalJitterMs(RETRY_MS, attempt - 1, this.#random));
+    }
+    return failures;
+  }
+}
+
+function sleep(delayMs: number): Promise<void> {
+  return new Promise((resolve) => void setTimeout(resolve, Math.max(0, delayMs)));
+}

@@ -78,7 +78,9 @@ export function parseNumeric(text: string): Numeric {
   if (Number.isSafeInteger(plain) && /^-?\d{1,15}$/.test(text)) return plain === 0 ? 0 : plain;
   assert(/^-?\d+(?:\.\d+)?(?:[eE][+-]?\d+)?$/.test(text), 'a number has the form of JSON');
   const { sign, digits, exponent } = parseDecimal(text, EXPONENT_MAX);
-  const value = toNumeric(sign < 0 ? -BigInt(digits) : BigInt(digits), exponent);
+  const coefficient = sign < 0 ? -BigInt(digits) : BigInt(digits);
+  if (exponent < 0) return new Decimal(coefficient, exponent);
+  const value = toNumeric(coefficient, exponent);
   if (typeof value === 'number' || /[.eE]/.test(text)) return value;
   return new Decimal(value.coefficient, value.exponent, true);
 }

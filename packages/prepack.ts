@@ -27,34 +27,18 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
       sync: 'libs/clients/client/src/platform/connect-sync.ts',
       // In a package of its own, it would have another `HoldfastError` than the client.
       migrate: 'libs/features/migrate/src/platform/migrate-directory.ts',
+      keyv: 'libs/clients/adapters/src/keyv/holdfast-store.ts',
+      nest: 'libs/clients/nest/src/index.ts',
+      session: 'libs/clients/adapters/src/session/session-store.ts',
+      unstorage: 'libs/clients/adapters/src/unstorage/holdfast-driver.ts',
       'sync-worker': 'libs/clients/client/src/platform/sync/sync-worker.ts',
     },
     page: 'libs/clients/client/README.md',
     types: true,
   },
-  '@holdfast/keyv': {
-    entry: { index: 'libs/clients/adapters/src/keyv/holdfast-store.ts' },
-    page: 'libs/clients/adapters/src/keyv/README.md',
-    types: true,
-  },
-  '@holdfast/nest': {
-    entry: { index: 'libs/clients/nest/src/index.ts' },
-    page: 'libs/clients/nest/README.md',
-    types: true,
-  },
-  '@holdfast/session': {
-    entry: { index: 'libs/clients/adapters/src/session/session-store.ts' },
-    page: 'libs/clients/adapters/src/session/README.md',
-    types: true,
-  },
   '@holdfast/testing': {
     entry: { index: 'libs/testing/testing/src/index.ts' },
     page: 'libs/testing/testing/README.md',
-    types: true,
-  },
-  '@holdfast/unstorage': {
-    entry: { index: 'libs/clients/adapters/src/unstorage/holdfast-driver.ts' },
-    page: 'libs/clients/adapters/src/unstorage/README.md',
     types: true,
   },
   '@holdfast/sdk': {
@@ -79,11 +63,6 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
       'log-writer-worker': 'libs/base/io-node/src/threads/log-writer-worker.ts',
     },
     page: 'libs/server/launcher/src/bin/README.md',
-    types: false,
-  },
-  '@holdfast/cli': {
-    entry: { main: 'libs/server/launcher/src/bin/cli.ts', commands: 'apps/cli/src/main.ts' },
-    page: 'apps/cli/README.md',
     types: false,
   },
 };

@@ -24,7 +24,15 @@ const SERVERS = [
   'tools/bundle',
 ];
 /** Those that `npm run package -- client` needs. */
-const CLIENT = ['libs/clients/client', 'tools/pack'];
+const CLIENT = [
+  'libs/clients/client',
+  'libs/clients/adapters',
+  'libs/clients/nest',
+  'libs/features/migrate',
+  'tools/pack',
+];
+/** Those that `npm run package -- --install` needs. */
+const PROJECT = [...SERVERS, ...CLIENT, 'libs/testing/testing'];
 /** Only compilers, editors and the bundler of declarations read these. */
 const UNUSED = ['@typescript/old'];
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
@@ -56,6 +64,7 @@ if (!Object.hasOwn(commands, name ?? '')) {
 }
 if (name === 'start') installPart(SERVERS);
 else if (name === 'package' && rest.join() === 'client') installPart(CLIENT);
+else if (name === 'package' && rest[0] === '--install') installPart(PROJECT);
 else install();
 const node = projectNode();
 commands[name](rest);

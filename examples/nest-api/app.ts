@@ -1,8 +1,9 @@
 /**
- * A Nest API whose processes share a cache and a rate limit.
+ * A Nest API whose processes share a cache and a rate limit. Outside of this repository, the adapters are
+ * `@holdfast/client/keyv` and `@holdfast/client/nest`.
  *
  * ```
- * npm install ./holdfast-{client,keyv,nest}-0.1.0.tgz @nestjs/cache-manager @nestjs/throttler …
+ * npm install keyv @nestjs/cache-manager @nestjs/throttler …
  * HOLDFAST_URL=holdfast://127.0.0.1:7711,127.0.0.1:7712 node main.js
  * ```
  */

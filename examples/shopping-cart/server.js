@@ -1,6 +1,6 @@
 /**
  * A shop whose processes share the carts of visitors, as sessions, and the prices, in unstorage. Outside of this repository,
- * the adapters are the packages `@holdfast/session` and `@holdfast/unstorage`.
+ * the adapters are `@holdfast/client/session` and `@holdfast/client/unstorage`.
  *
  * ```
  * export HOLDFAST_URL=http://127.0.0.1:7700 HOLDFAST_TOKEN=$(cat .holdfast/data/development-key)

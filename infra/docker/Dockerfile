@@ -41,7 +41,5 @@ EXPOSE 7800
 HEALTHCHECK --interval=10s --timeout=3s --start-period=1m CMD ["/nodejs/bin/node", "/opt/holdfast/health.mjs", "7800"]
 CMD ["admin"]
 
-FROM ${RUNTIME_IMAGE} AS cli
-COPY --from=build /out/cli /opt/holdfast
-USER 65532:65532
-ENTRYPOINT ["/nodejs/bin/node", "/opt/holdfast/dist/main.js"]
+FROM server AS cli
+CMD ["--help"]

@@ -70,6 +70,19 @@ export function testPages(language: Language, skipReason?: string): void {
   });
 }
 
+/** Runs a page in a project outside of the repository, with only what is installed in its `node_modules` and `.venv`. */
+export async function followInProject(
+  path: string,
+  language: Language,
+  cluster: LaunchedCluster,
+  project: string,
+): Promise<void> {
+  const steps = selectSteps(parseExamples(readFileSync(join(ROOT, path), 'utf8')), language);
+  expect(steps).not.toEqual([]);
+  using reader = new Reader(cluster, project);
+  await reader.follow(join(ROOT, path), steps);
+}
+
 /** The blocks in this language, and the shell commands that have no tabs, since every reader runs those. */
 function selectSteps(examples: readonly Example[], language: Language): Step[] {
   const all = examples.flatMap(({ title, blocks }) =>
@@ -88,13 +101,21 @@ class Reader {
   readonly #cluster: LaunchedCluster;
   readonly #directory: string;
   readonly #programs = new Map<string, Program>();
+  readonly #project: string | undefined;
 
-  constructor(cluster: LaunchedCluster) {
+  /** @param project has the installed packages. Default: the programs use the sources of the repository. */
+  constructor(cluster: LaunchedCluster, project?: string) {
     this.#cluster = cluster;
-    // Within the repository, so that the programs find the client.
-    mkdirSync(join(ROOT, '.holdfast'), { recursive: true });
-    this.#directory = mkdtempSync(join(ROOT, '.holdfast', 'page-'));
-    const cli = `#!/bin/sh\nexec '${process.execPath}' '${join(ROOT, 'apps/cli/bin/holdfast.js')}' "$@"\n`;
+    this.#project = project;
+    // Within the project or the repository, so that the programs find the client.
+    const parent = project ?? join(ROOT, '.holdfast');
+    mkdirSync(parent, { recursive: true });
+    this.#directory = mkdtempSync(join(parent, 'page-'));
+    const main =
+      project === undefined
+        ? join(ROOT, 'apps/cli/bin/holdfast.js')
+        : join(project, 'node_modules/.bin/holdfast');
+    const cli = `#!/bin/sh\nexec '${process.execPath}' '${main}' "$@"\n`;
     writeFileSync(join(this.#directory, 'holdfast'), cli, { mode: 0o755 });
   }
 
@@ -134,7 +155,7 @@ class Reader {
     const { command, file, start, pause } = RUNNERS[steps[0].language as Language];
     this.#write(name ?? file, [start, ...steps.flatMap(({ code }) => [code, pause])].join('\n'));
     const env = {
-      ...PYTHON_VARIABLES,
+      ...(this.#project === undefined && PYTHON_VARIABLES),
       PATH: `${this.#directory}:${process.env['PATH']}`,
       HOME: this.#directory,
       NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
@@ -142,7 +163,9 @@ class Reader {
       HOLDFAST_ADMIN: this.#cluster.adminUrl,
       HOLDFAST_TOKEN: this.#cluster.rootKey,
     };
-    const [program, ...options] = command;
+    const [runner, ...options] = command;
+    const program =
+      runner === PYTHON && this.#project !== undefined ? join(this.#project, '.venv/bin/python') : runner;
     // A process group of its own, so that it ends with everything that it has started.
     return new Program(
       spawn(program, [...options, name ?? file], { cwd: this.#directory, env, detached: true }),

@@ -7,6 +7,8 @@ import { PACKED } from '../../packages/pack-all.ts';
 
 /** Ends a program that hangs before its test times out. */
 const RUN_MS_MAX = 170_000;
+/** The libraries that the adapters are for, which npm does not install with the client. */
+const PEERS = ['keyv@6.1.0', 'unstorage@1.17.6', 'express-session@1.19.0', '@types/express-session@1.19.0'];
 const run = promisify(execFile);
 
 /** What a program has printed. */
@@ -32,7 +34,7 @@ export class Stranger implements AsyncDisposable {
     const packed = (await readdir(PACKED)).map((name) => join(PACKED, name));
     await writeFile(join(directory, 'package.json'), JSON.stringify({ name: 'stranger', type: 'module' }));
     const flags = ['--prefer-offline', '--no-audit', '--no-fund', '--ignore-scripts'];
-    await run('npm', ['install', ...flags, ...packed, ...others], { cwd: directory });
+    await run('npm', ['install', ...flags, ...packed, ...PEERS, ...others], { cwd: directory });
     return new Stranger(directory);
   }
 

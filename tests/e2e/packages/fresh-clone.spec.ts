@@ -1,7 +1,7 @@
 /** The steps of the README in a new clone, on the oldest Node.js that it names. */
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { delimiter, dirname, join } from 'node:path';
 import { promisify } from 'node:util';
@@ -10,10 +10,16 @@ import { expect, it, onTestFinished } from 'vitest';
 import { ROOT } from '../../framework/launched-cluster.ts';
 import { nodeBinary } from '../../framework/node-versions.ts';
 
-const STEP_MS_MAX = 300_000;
+const STEP_MS_MAX = 600_000;
 const PORTS = ['GATEWAY', 'ADMIN', ...[1, 2, 3].flatMap((id) => [`NODE_${id}`, `NODE_${id}_HTTP`])];
+const TEST = `
+  import { startTestCluster } from '@holdfast/testing';
+  const cluster = await startTestCluster();
+  console.log((await cluster.connect().keyspace('default').increment('visits')).value);
+  await cluster.close();
+`;
 
-it('starts a cluster, packs the client, and runs the example', async () => {
+it('starts a cluster, installs the packages in a new project, and runs the example', async () => {
   const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
   const [, version] = /You need Node\.js (\d+\.\d+)/.exec(readme) ?? [];
   const [, example, output] = /^```js\n([^]*?)^```\n\n```text\n([^]*?)^```/m.exec(readme) ?? [];
@@ -41,19 +47,21 @@ it('starts a cluster, packs the client, and runs the example', async () => {
     start.stdout.on('data', (chunk: Buffer) => (printed += chunk.toString()));
     await until('a cluster', STEP_MS_MAX, () => printed.includes('Holdfast is ready'));
 
-    await run(clone, 'npm run package -- client');
+    await run(clone, 'npm run package -- --install ../project');
     expect(existsSync(join(clone, 'node_modules', 'vitest')), 'installs the tools for development').toBe(
       false,
     );
 
-    mkdirSync(project);
-    writeFileSync(join(project, 'package.json'), '{}');
     writeFileSync(join(project, 'example.mjs'), example.replace('http://127.0.0.1:7700', url));
-    await run(project, 'npm install ../holdfast/.holdfast/packages/holdfast-client-*.tgz');
     const token = 'HOLDFAST_TOKEN=$(cat ../holdfast/.holdfast/development-key)';
     expect(await run(project, `${token} node example.mjs`)).toBe(output);
     const command = `../holdfast/node_modules/.bin/holdfast get 1 --keyspace users --url ${url}`;
     expect(await run(project, `${token} ${command}`)).toBe('{"email":"ada@example.com"}');
+    // The installed command needs a newer Node.js than the client.
+    const installed = `'${process.execPath}' node_modules/.bin/holdfast get 1 --keyspace users --url ${url}`;
+    expect(await run(project, `${token} ${installed}`)).toBe('{"email":"ada@example.com"}');
+    writeFileSync(join(project, 'test.js'), TEST);
+    expect(await run(project, 'node test.js')).toBe('1\n');
   } finally {
     start.kill('SIGTERM');
     await ended;

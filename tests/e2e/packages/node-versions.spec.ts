@@ -62,12 +62,7 @@ async function oldestNodeOf(name: string): Promise<string> {
 it.each([
   ['@holdfast/client', '>=20.19'],
   ['@holdfast/sdk', '>=20.19'],
-  ['@holdfast/keyv', '>=20.19'],
-  ['@holdfast/nest', '>=20.19'],
-  ['@holdfast/session', '>=20.19'],
   ['@holdfast/testing', '>=20.19'],
-  ['@holdfast/unstorage', '>=20.19'],
-  ['@holdfast/cli', '>=22.19'],
   ['holdfast', '>=22.19'],
 ])('%s names the oldest Node of this page: %s', async (name, range) => {
   expect(await oldestNodeOf(name)).toBe(range);
@@ -113,10 +108,10 @@ describe.each(VERSIONS)('Node %s', (version) => {
     const code = `
       import 'reflect-metadata';
       import { Client } from '@holdfast/client';
-      import { HoldfastStore } from '@holdfast/keyv';
-      import { HoldfastModule } from '@holdfast/nest';
-      import { HoldfastSessionStore } from '@holdfast/session';
-      import { holdfastDriver } from '@holdfast/unstorage';
+      import { HoldfastStore } from '@holdfast/client/keyv';
+      import { HoldfastModule } from '@holdfast/client/nest';
+      import { HoldfastSessionStore } from '@holdfast/client/session';
+      import { holdfastDriver } from '@holdfast/client/unstorage';
       import { NestFactory } from '@nestjs/core';
       import { Keyv } from 'keyv';
       import { createStorage } from 'unstorage';
@@ -220,11 +215,11 @@ describe.each(VERSIONS)('Node %s', (version) => {
 
   if (!version.startsWith('20.')) {
     it('runs the command line', async () => {
-      const cli = await readFile(join(stranger.installed('@holdfast/cli'), 'dist', 'main.js'), 'utf8');
+      const cli = await readFile(join(stranger.installed('holdfast'), 'dist', 'holdfast.js'), 'utf8');
       expect(cli.startsWith('#!/usr/bin/env node\n')).toBe(true);
       const command = `
       process.argv.push('get', 'versions', '--url', '${gateway.url}', '--token', '${TOKEN}');
-      await import('${stranger.installed('@holdfast/cli')}/dist/main.js');
+      await import('${stranger.installed('holdfast')}/dist/holdfast.js');
     `;
       expect((await stranger.run('cli.js', command, node)).stdout).toContain('Ada');
     });

@@ -12,17 +12,7 @@ const openCluster = clusterOfFile();
 /** The published packages as a stranger has them, run by plain Node and checked by TypeScript. */
 const ROOT = join(import.meta.dirname, '..', '..', '..');
 const BIN = join(ROOT, 'node_modules', '.bin');
-const PACKAGES = [
-  '@holdfast/client',
-  '@holdfast/sdk',
-  '@holdfast/keyv',
-  '@holdfast/nest',
-  '@holdfast/session',
-  '@holdfast/testing',
-  '@holdfast/unstorage',
-  '@holdfast/cli',
-  'holdfast',
-];
+const PACKAGES = ['@holdfast/client', '@holdfast/sdk', '@holdfast/testing', 'holdfast'];
 const run = promisify(execFile);
 
 interface Manifest {
@@ -189,6 +179,20 @@ describe.each([
       await connect('http://127.0.0.1:7700', { token: process.env.HOLDFAST_TOKEN });
     `;
     expect(await check('environment', code)).toBe('');
+  });
+
+  it('let the adapters take a client of another entry point', async () => {
+    const code = `
+      import { HoldfastStore } from '@holdfast/client/keyv';
+      import { HoldfastHealth } from '@holdfast/client/nest';
+      import { connect } from '@holdfast/client/node';
+      import { HoldfastSessionStore } from '@holdfast/client/session';
+      const client = await connect();
+      new HoldfastStore(undefined, { client });
+      new HoldfastSessionStore(undefined, { client });
+      new HoldfastHealth(client);
+    `;
+    expect(await check('adapters', code)).toBe('');
   });
 
   it('refuse a value of another type', async () => {

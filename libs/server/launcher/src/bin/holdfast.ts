@@ -1,5 +1,5 @@
 #!/usr/bin/env node
-/** The command of the package `holdfast`: the servers, and everything that `@holdfast/cli` does. */
+/** The command of the package `holdfast`: the servers, and the command line of `apps/cli`. */
 import { join } from 'node:path';
 import { replaceProcess } from '../runtime-flags.ts';
 import { requireNode } from './node-version.ts';

@@ -55,6 +55,7 @@ describe('npm start after the loss of disks', () => {
     for (const id of [1, 4]) rmSync(join(npm.directory, `node-${id}`), { recursive: true });
     expect(await npm.start().ended).toEqual({ code: 1, signal: null });
     expect(npm.script.output).toContain('2 of 3 data nodes are missing');
+    expect(npm.script.output).toMatch(/info +starting/);
     expect(npm.script.output).not.toContain('Holdfast is ready');
     expect((await npm.run(START, '--replace', '3')).output).toContain('there is no node 3');
     rmSync(join(npm.directory, 'node-2'), { recursive: true });

@@ -57,6 +57,10 @@ describe('npm start', () => {
     expect(answers[2]).toContain('"nodes":[');
   });
 
+  it('prints nothing before its summary', () => {
+    expect(npm.script.output).toMatch(/^\nHoldfast is ready, /);
+  });
+
   it('prints no more of the key than its beginning, and where it lies', () => {
     expect(npm.script.output).toContain(`key       ${npm.rootKey.slice(0, 11)}…`);
     expect(npm.script.output).toContain(join(npm.directory, 'development-key'));

@@ -15,6 +15,7 @@ import { findEntryPoint, isOfCheckout, isPackaged } from '../installation.ts';
 import { HOST, nodeName, type Ports, readPorts } from '../layout.ts';
 import { LocalCluster, type Missing } from '../local-cluster.ts';
 import { LogPrinter } from './log-printer.ts';
+import { StartupLog } from './startup-log.ts';
 import { keepNodeIds, parseNodeIds, withReplaced } from '../node-ids.ts';
 import { selectSettings } from '../passed-settings.ts';
 import { isTaken, findPortOwner } from '../port-owner.ts';
@@ -79,7 +80,7 @@ const cluster = new LocalCluster({
   logLevel: process.env['HOLDFAST_LOG_LEVEL'] ?? 'info',
   rootKey: process.env['HOLDFAST_ROOT_KEY'],
   sharedSettings: passed,
-  onLine: (name, line) => printer.print(name, line),
+  onLine: (name, line) => log.write(name, line),
   onEnd(name, ending) {
     // Processes that end before the cluster is ready are reported later, with the cause.
     if (stopping || starting) return;
@@ -90,6 +91,8 @@ const cluster = new LocalCluster({
   },
 });
 const printer = new LogPrinter(cluster.names);
+const log = new StartupLog((name, line) => printer.print(name, line));
+if (process.env['HOLDFAST_LOG_LEVEL'] !== undefined) log.flush();
 
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, stopOnSignal);
 process.on(START_SIGNAL, startRequested);
@@ -97,8 +100,12 @@ process.on(START_SIGNAL, startRequested);
 try {
   const missing = await cluster.startQuorum(READY_MS);
   starting = false;
+  if (missing.length === 0) log.discardRoutine();
+  else log.flush();
   if (!stopping) console.log(welcome((performance.now() - startedMs) / 1000, missing));
+  log.flush();
 } catch (error) {
+  log.flush();
   if (!stopping) {
     console.error(`\n${error instanceof Error ? error.message : String(error)}\nstopping the rest`);
     await stop(1);
@@ -119,6 +126,7 @@ async function stop(exitCode = 0): Promise<void> {
     process.exit(1);
   }
   stopping = true;
+  log.flush();
   console.log('\nstopping (again: at once)');
   await cluster.stop();
   console.log('stopped');

@@ -36,4 +36,4 @@ jobs:
           KUBECONFIG_CONTENT: ${{ secrets.KUBECONFIG }}
           TAG: ${{ github.event.workflow_run.head_sha }}
           REGISTRY: ghcr.io/${{ github.repository_owner }}
-        run: node infra/helm/deploy.ts --namespace staging -- --set "image.registry=$REGISTRY,image.tag=$TAG"
+        run: node infra/helm/deploy.ts --namespace staging -- --values infra/helm/staging.yaml --set "image.registry=$REGISTRY,image.tag=$TAG"

@@ -5,7 +5,7 @@
 #
 # Use the same wrapping key at every start: webhooks and DynamoDB credentials need it.
 # This is a development setup: the data nodes have no token and no TLS. For production, see docs/operations/tls.md.
-# The API is at http://127.0.0.1:7700, the dashboard at :7800, Grafana at :3000.
+# The API is at http://127.0.0.1:7700, the dashboard at :7800, Grafana at :3000. compose.bullmq.yaml adds BullMQ.
 name: holdfast
 
 x-process: &process

@@ -146,6 +146,16 @@ admin:
     host: ''
     tlsSecret: ''
     annotations: {}
+  bullmq:
+    # Distributes background jobs through BullMQ. Their records stay in Holdfast, so the queue's server needs no volume.
+    enabled: false
+    # A Secret with `url`, the address of your own server: redis://…, rediss://… or postgres://…. Empty: the chart runs Valkey.
+    existingSecret: ''
+    valkey:
+      image: docker.io/valkey/valkey:8.1.3
+      resources:
+        requests: { cpu: 50m, memory: 128Mi }
+        limits: { memory: 128Mi }
   backups:
     # s3://bucket/prefix?endpoint=https://host&region=name
     to: ''

@@ -9,13 +9,16 @@ import { START_MS } from '../../framework/server-processes.ts';
 /** A server that a test has started, or the reason why there is none. */
 export type QueueServer = { readonly url: string; stop(): Promise<void> } | { readonly missing: string };
 
-/** Redis or Valkey, whichever is installed; it keeps nothing. */
-export async function startRedis(): Promise<QueueServer> {
+/**
+ * Redis or Valkey, whichever is installed; it keeps nothing.
+ * @param args its first arguments, such as a configuration file
+ */
+export async function startRedis(args: readonly string[] = []): Promise<QueueServer> {
   const program = ['redis-server', 'valkey-server'].find(isInstalled);
   if (program === undefined) return { missing: 'neither redis-server nor valkey-server is installed' };
   const [port] = await freePorts(1);
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-redis-'));
-  const settings = ['--port', String(port), '--bind', '127.0.0.1', '--save', '', '--dir', directory];
+  const settings = [...args, '--port', String(port), '--bind', '127.0.0.1', '--save', '', '--dir', directory];
   return started(
     program,
     settings,

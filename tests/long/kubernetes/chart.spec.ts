@@ -10,12 +10,14 @@ import { settingsSchema as admin } from '../../../apps/admin/src/settings.ts';
 import { podSettingsSchema } from '../../../apps/data-node/src/pod/pod-settings.ts';
 import { settingsSchema as gateway } from '../../../apps/gateway/src/settings.ts';
 import { skipIf } from '../../framework/skip-if.ts';
+import { expectJobThroughQueue, NEEDS_REDIS } from '../jobs/deployed-queue.ts';
 
 /** A call that blocks the process escapes the limit of its test. */
 const PROGRAM_MS_MAX = 50_000;
 const ROOT = dirname(dirname(dirname(import.meta.dirname)));
 const CHART = join(ROOT, 'infra', 'helm', 'holdfast');
 const MANIFESTS = join(ROOT, 'infra', 'kubernetes');
+const STAGING = join(ROOT, 'infra', 'helm', 'staging.yaml');
 const has = (program: string): boolean =>
   spawnSync(program, ['--help'], { stdio: 'ignore', timeout: PROGRAM_MS_MAX }).error === undefined;
 
@@ -28,7 +30,12 @@ const helm = (...args: readonly string[]): Outcome =>
   spawnSync('helm', args, { encoding: 'utf8', timeout: PROGRAM_MS_MAX });
 /** The objects of the chart as text, by kind and name. */
 const objectsOf = (...values: readonly string[]): ReadonlyMap<string, string> => {
-  const { stdout, stderr } = helm('template', 'hf', CHART, ...values.flatMap((value) => ['--set', value]));
+  const { stdout, stderr } = helm(
+    'template',
+    'hf',
+    CHART,
+    ...values.flatMap((value) => [value.endsWith('.yaml') ? '--values' : '--set', value]),
+  );
   const objects = stdout.split(/^---$/m).flatMap((text) => {
     const kind = /^kind: (\w+)$/m.exec(text)?.[1];
     const name = /^ {2}name: (\S+)$/m.exec(text)?.[1];
@@ -42,6 +49,7 @@ const variablesIn = (text = ''): readonly string[] =>
 
 interface Pod {
   readonly containers: readonly {
+    readonly args: readonly string[];
     readonly env: readonly { readonly name: string; readonly value?: string }[];
     readonly volumeMounts: readonly { readonly name: string; readonly mountPath: string }[];
   }[];
@@ -104,6 +112,39 @@ describe('the chart', skipIf(!has('helm'), 'needs helm'), () => {
       },
     });
     expect(find(/^Job /)).toMatchObject({ spec: { template: { metadata: { labels } } } });
+  });
+
+  it(
+    'runs the job of `helm test` through its own Valkey, with the values of staging',
+    NEEDS_REDIS,
+    async () => {
+      const objects = objectsOf(STAGING);
+      const specOf = (name: string): unknown => (parse(objects.get(name) ?? '') as { spec: unknown }).spec;
+      const { queueUrl } = readSettings(admin, mountPod(objects, 'Deployment hf-admin'));
+      const { hostname, port, password } = new URL(queueUrl);
+      expect(password).toHaveLength(48);
+      const { template } = specOf('Deployment hf-valkey') as {
+        template: { metadata: { labels: object }; spec: Pod };
+      };
+      expect(specOf(`Service ${hostname}`)).toMatchObject({
+        selector: template.metadata.labels,
+        ports: [{ port: Number(port) }],
+      });
+      expect(specOf('NetworkPolicy hf-valkey')).toMatchObject({
+        ingress: [{ from: [{ podSelector: { matchLabels: { 'app.kubernetes.io/component': 'admin' } } }] }],
+      });
+      const { CONFIG_FILE } = mountPod(objects, 'Deployment hf-valkey');
+      const args = template.spec.containers[0].args.map((arg) => arg.replace('$(CONFIG_FILE)', CONFIG_FILE));
+      await expectJobThroughQueue(args, queueUrl, (specOf('Pod hf-test') as Pod).containers[1].args);
+    },
+  );
+
+  it('starts no Valkey if BullMQ has the address of another server, and gives that to the admin app only', () => {
+    const objects = [...objectsOf(STAGING, 'admin.bullmq.existingSecret=our-redis')];
+    const containing = (word: string): string[] =>
+      objects.filter(([, text]) => text.includes(word)).map(([name]) => name);
+    expect(containing('valkey')).toEqual([]);
+    expect(containing('secretName: our-redis')).toEqual(['Deployment hf-admin']);
   });
 
   it('passes the strict lint', () => {

@@ -31,7 +31,13 @@ it(
       return (await api.kubectl(...NAMESPACE, 'get', 'secret/hf-nodes-tls', output)).split(' ');
     };
     const [authority, certificate] = await certificates();
+    await upgrade('admin.bullmq.enabled=true');
+    const readQueueUrl = (): Promise<string> =>
+      api.kubectl(...NAMESPACE, 'get', 'secret/hf-valkey', '--output=jsonpath={.data.url}');
+    const queueUrl = await readQueueUrl();
+    expect(atob(queueUrl)).toMatch(/^redis:/);
     await upgrade(
+      'admin.bullmq.enabled=true',
       'gateway.replicas=3',
       'gateway.podLabels.team=store',
       'admin.ingress.enabled=true,admin.ingress.host=admin.example.com',
@@ -46,6 +52,7 @@ it(
     expect(await set('.spec.template.spec.securityContext.runAsUser')).toBe('');
     const schedule = await api.kubectl(...NAMESPACE, 'get', 'jobs', '--output=jsonpath={..args}');
     expect(schedule).toContain('"backup","schedule","--cron","30 2 * * *"');
+    expect(await readQueueUrl()).toBe(queueUrl);
 
     // It has also renewed the certificates, with the same authority.
     const renewed = await certificates();

@@ -6,6 +6,7 @@
 {{- define "holdfast.nodes" -}}{{ include "holdfast.fullname" . }}-nodes{{- end -}}
 {{- define "holdfast.gateway" -}}{{ include "holdfast.fullname" . }}-gateway{{- end -}}
 {{- define "holdfast.admin" -}}{{ include "holdfast.fullname" . }}-admin{{- end -}}
+{{- define "holdfast.valkey" -}}{{ include "holdfast.fullname" . }}-valkey{{- end -}}
 
 {{- define "holdfast.selector" -}}
 app.kubernetes.io/name: holdfast

@@ -120,6 +120,12 @@ tls:
 https:
   secretName: {{ include "holdfast.httpsSecret" .root }}
 {{- end }}
+{{- if and (eq .component "admin") $values.admin.bullmq.enabled }}
+bullmq:
+  secretName: {{ $values.admin.bullmq.existingSecret | default (include "holdfast.valkey" .root) }}
+  items:
+    - { key: url, path: url }
+{{- end }}
 {{- if and $isNode $values.encryption.existingSecret }}
 encryption:
   secretName: {{ $values.encryption.existingSecret }}

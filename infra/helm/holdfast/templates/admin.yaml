@@ -31,6 +31,7 @@ spec:
             {{- $env := include "holdfast.appEnv" $context | fromYaml -}}
             {{- $_ := set $env "HOLDFAST_NODE_HTTP_PORT" "7721" -}}
             {{- $_ := set $env "HOLDFAST_GATEWAYS" (include "holdfast.gatewayUrl" .) -}}
+            {{- if $values.bullmq.enabled }}{{ $_ := set $env "HOLDFAST_QUEUE_URL_FILE" "/etc/holdfast/bullmq/url" }}{{ end -}}
             {{- with $values.backups.to }}{{ $_ := set $env "HOLDFAST_BACKUP_TO" . }}{{ end -}}
             {{- if $values.backups.log }}{{ $_ := set $env "HOLDFAST_BACKUP_LOG" "true" }}{{ end -}}
             {{- include "holdfast.env" (merge (deepCopy $values.env) $env) | trim | nindent 12 }}

@@ -16,3 +16,7 @@ spec:
   {{ if eq $i 0 }}initContainers:{{ else if eq $i 2 }}containers:{{ end }}
     {{- include "holdfast.cliContainer" (dict "root" $ "name" (first $step) "args" $step) | nindent 4 }}
   {{- end }}
+  {{- /* The command waits for its job, which runs only if the queue delivers it. */}}
+  {{- if and .Values.admin.enabled .Values.admin.bullmq.enabled }}
+    {{- include "holdfast.cliContainer" (dict "root" . "name" "job" "args" (list "job" "start" "statement" "query=DELETE FROM default WHERE _key = 'helm-test-job'")) | nindent 4 }}
+  {{- end }}

@@ -185,6 +185,11 @@ const GEN: Cases = {
     file: 'tools/sdk/dynamodb/main.ts',
     needsBuild: true,
   },
+  baselines: {
+    about: 'the OpenAPI documents, data directory and backups that later versions must stay compatible with',
+    file: 'tools/release/record-baselines.ts',
+    needsBuild: true,
+  },
   reference: {
     about: 'the reference of the client library, in docs/api',
     file: 'node_modules/typedoc/bin/typedoc',

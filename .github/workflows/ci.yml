@@ -22,7 +22,7 @@ jobs:
         with:
           node-version-file: .nvmrc
           cache: npm
-      # The programs of the tests: .ci/run installs the others with pip and micromamba. The runner has a browser.
+      # The programs of the tests: .ci/run installs the others with pip, micromamba and Go. The runner has Go and a browser.
       - uses: actions/setup-python@v5
         with:
           python-version: '3.12'

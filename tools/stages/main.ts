@@ -87,7 +87,7 @@ async function main(argv: string[]): Promise<number> {
 async function runPhases(stages: readonly Stage[], seed: number): Promise<Row[]> {
   mkdirSync(REPORTS, { recursive: true });
   // Where `.ci/programs` installs.
-  const installed = ['programs', 'python'].map((name) => join(ROOT, '.holdfast', name, 'bin'));
+  const installed = ['programs', 'python', '.'].map((name) => join(ROOT, '.holdfast', name, 'bin'));
   process.env['PATH'] = [process.env['PATH'], ...installed].join(delimiter);
   // Many processes load the same sources, whose types are then stripped only once.
   process.env['NODE_COMPILE_CACHE'] ??= join(ROOT, '.holdfast', 'compile-cache');

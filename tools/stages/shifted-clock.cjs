@@ -1,4 +1,4 @@
-/** Preloaded by `hostile.sh`: moves the wall clock of this process by `CLOCK_OFFSET_MS`. The times of files stay. */
+/** Preloaded by `hostile.sh` and by tests: moves the wall clock of this process by `CLOCK_OFFSET_MS`. The times of files stay. */
 const offsetMs = Number(process.env.CLOCK_OFFSET_MS);
 const { now } = Date;
 

@@ -193,6 +193,12 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
     const rows = await db.transaction(async (transaction) => {
       const tx = track('Transaction', transaction);
       const own = track('TransactionKeys', tx.in(keys));
+      await own.update('draft', { name: 'Eve' }, { create: true });
+      await own.patch('draft', [{ op: 'add', path: '/age', value: 30 }]);
+      expect((await own.get('draft'))?.value).toEqual({ name: 'Eve', age: 30 });
+      own.delete('draft');
+      expect((await own.increment('draft')).value).toBe(1);
+      own.delete('draft');
       own.set('u', { name: `${(await own.get('t'))?.value.name}2` });
       own.delete('t');
       tx.fence(lock);

@@ -1,4 +1,13 @@
-import { bytes, type Client, type Keyspace, sql, text } from '@holdfast/client';
+import {
+  type Atomic,
+  bytes,
+  type Client,
+  type HoldfastError,
+  type Keyspace,
+  sql,
+  text,
+  type TransactionKeys,
+} from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -31,6 +40,76 @@ describe.each(WAYS)('patches through %s', (way) => {
     items = db.keyspace<Item>(name);
   });
   afterAll(() => db.close());
+
+  type Steps = Atomic<unknown> | TransactionKeys<unknown>;
+  const STEPS: Readonly<Record<string, (steps: Steps, key: string) => unknown>> = {
+    update: (steps, key) => steps.update(key, { name: 'pen' }),
+    'update that creates': (steps, key) => steps.update(key, { name: 'pen' }, { create: true }),
+    'update of the expiry': (steps, key) => steps.update(key, {}, { ttlMs: 'never' }),
+    patch: (steps, key) => steps.patch(key, DECREMENT),
+    'failing test': (steps, key) => steps.patch(key, [{ op: 'test', path: '/stock', value: 0 }]),
+    increment: (steps, key) => steps.increment(key, 2, { ttlMs: 600_000 }),
+  };
+
+  it.each(Object.entries(STEPS))(
+    'have the same effect in both forms of a transaction: %s',
+    async (title, step) => {
+      const keys = db.keyspace(name);
+      const starts = [
+        [undefined, {}],
+        [{ stock: 3 }, { ttlMs: 600_000 }],
+        [5, {}],
+        [{}, { contentType: 'text/plain' }],
+      ] as const;
+      const compare = async ([value, options]: (typeof starts)[number], i: number): Promise<void> => {
+        const observe = async (key: string, run: (key: string) => Promise<unknown>): Promise<unknown> => {
+          if (value !== undefined) await keys.set(key, value, options);
+          const code = await run(key).then(
+            () => undefined,
+            (error: unknown) => (error as HoldfastError).code,
+          );
+          const item = await keys.get(key);
+          return [code, item?.value, item?.contentType, item?.expiresAtMs !== undefined];
+        };
+        expect(
+          await observe(`${title}/${i}/a`, (key) => db.transaction((tx) => step(tx.in(keys), key))),
+        ).toEqual(
+          await observe(`${title}/${i}/b`, (key) => (step(keys.atomic(), key) as Atomic<unknown>).commit()),
+        );
+      };
+      await Promise.all(starts.map(compare));
+    },
+  );
+
+  it('build on the earlier writes of an interactive transaction, in the order of their calls', async () => {
+    await db.transaction(async (tx) => {
+      const own = tx.in(items);
+      own.set('own', { stock: 3 }, { ttlMs: 600_000 });
+      const both = [
+        own.patch('own', DECREMENT, { returning: 'old' }),
+        own.patch('own', DECREMENT, { returning: 'new' }),
+      ];
+      expect(() => own.delete('own')).toThrow('await it first');
+      expect(await Promise.all(both)).toMatchObject([{ value: { stock: 3 } }, { value: { stock: 1 } }]);
+    });
+    const item = await items.get('own');
+    expect(item?.value).toEqual({ stock: 1 });
+    expect(item?.expiresAtMs).toBeGreaterThan(0);
+  });
+
+  it('lose no update in concurrent transactions, and fail one that does not await them', async () => {
+    await items.set('raced', { stock: 3 });
+    await Promise.all([1, 2, 3].map(() => db.transaction((tx) => tx.in(items).patch('raced', DECREMENT))));
+    const hasty = db.transaction(
+      (tx) =>
+        void tx
+          .in(items)
+          .patch('raced', DECREMENT)
+          .catch(() => undefined),
+    );
+    await expect(hasty).rejects.toMatchObject(refused('HF_BAD_REQUEST'));
+    expect((await items.get('raced'))?.value).toEqual({ stock: 0 });
+  });
 
   it('sell each item once, however many buyers there are', async () => {
     await items.set('sold', { stock: 7 });

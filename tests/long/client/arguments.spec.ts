@@ -481,9 +481,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
   'keys in a transaction': {
     visit: (db, work) => db.transaction((tx) => work(tx.in(keysOf(db)))),
     methods: () => ({
-      get: steps.get,
-      set: steps.set,
-      delete: steps.delete,
+      ...steps,
       scan: [options({ ...BOUNDS, reverse: unsupported })],
     }),
   },

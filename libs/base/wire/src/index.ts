@@ -49,6 +49,7 @@ export {
 export {
   BIGINT_TYPE,
   INTEGER_DIGITS_MAX,
+  parseCounter,
   readNumber,
   type StoredNumber,
   U64_MAX,

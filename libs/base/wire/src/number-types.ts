@@ -43,3 +43,12 @@ export function writeNumber({ type, value }: StoredNumber): {
   const contentType = type === 'u64' ? U64_TYPE : type === 'bigint' ? BIGINT_TYPE : JSON_TYPE;
   return { contentType, value: utf8(String(value)) };
 }
+
+/** The integer that an increment finds in a value: decimal digits as in JSON, in the safe range. Undefined for any other value. */
+export function parseCounter(value: Uint8Array): number | undefined {
+  if (value.length > 17) return undefined;
+  const text = decodeUtf8(value);
+  if (text === undefined || !/^(0|-?[1-9][0-9]*)$/.test(text)) return undefined;
+  const counter = Number(text);
+  return Number.isSafeInteger(counter) ? counter : undefined;
+}

@@ -55,7 +55,8 @@ export type { Activity } from './api/coordination/session.ts';
 export type { MessageHandler, Worker, WorkOptions } from './api/coordination/worker.ts';
 export type { NewSchedule, Schedule, Schedules } from './api/coordination/schedules.ts';
 export type { GatewayClient } from './api/gateway-client.ts';
-export type { Transaction, TransactionKeys } from './api/interaction.ts';
+export type { Transaction } from './api/interaction.ts';
+export type { TransactionKeys } from './api/transaction-keys.ts';
 export type { Bounds } from './api/interval.ts';
 export type { Keyspace } from './api/keyspace.ts';
 export type {

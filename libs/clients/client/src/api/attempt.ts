@@ -44,6 +44,8 @@ export class Attempt {
   readonly reads = new Map<string, Read>();
   readonly intervals: ReadInterval[] = [];
   readonly writes = new Map<string, RequestedStep>();
+  /** The names of the keys with an unfinished patch or increment, the oldest first. */
+  readonly changing: string[] = [];
   readonly coordinated = new CoordinatedParts();
   /** The first error of a read. What the function has concluded from it cannot be checked, so the attempt must not commit. */
   failure: HoldfastError | undefined;

@@ -9,7 +9,6 @@ import {
   type CallOptions,
 } from '@holdfast/transport';
 import { badRequest, HoldfastError, isWrite } from '@holdfast/wire';
-import type { PerCall } from './arguments/common-rules.ts';
 import { BATCH } from './arguments/data-signatures.ts';
 import { checkMethods, rejectAwait } from './arguments/signature.ts';
 import { BATCH_ENTRIES_MAX } from '../base/limits.ts';
@@ -23,6 +22,7 @@ import type {
   DeleteOptions,
   GetOptions,
   PatchOptions,
+  PerCall,
   SetOptions,
   IncrementOptions,
 } from './options.ts';

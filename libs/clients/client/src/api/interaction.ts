@@ -1,7 +1,6 @@
 import {
   type Cancel,
   compareBytes,
-  EMPTY_BYTES,
   fullJitterMs,
   type KeyedMutex,
   type Random,
@@ -10,45 +9,30 @@ import {
 import type { StatementRunner } from '@holdfast/query';
 import {
   type CallOptions,
-  capture,
   createRetryMutex,
   type Delivery,
   execute,
   type Fence,
-  type Key,
-  keyBytes,
   type Operation,
   type OpResult,
   type RequestedCheck,
-  type RequestedStep,
   type Transport,
 } from '@holdfast/transport';
-import {
-  badRequest,
-  Condition,
-  HoldfastError,
-  keyBehind,
-  OpKind,
-  SEEN_ROWS_MAX,
-  SeenRowsBuilder,
-} from '@holdfast/wire';
+import { badRequest, Condition, HoldfastError, OpKind, SEEN_ROWS_MAX, SeenRowsBuilder } from '@holdfast/wire';
 import { rejectGenerator } from './arguments/reject-generator.ts';
-import { TRANSACTION, TRANSACTION_KEYS } from './arguments/data-signatures.ts';
+import { TRANSACTION } from './arguments/data-signatures.ts';
 import { checkMethods } from './arguments/signature.ts';
 import { SLOW_ANSWER_MS, TRANSACTION_DEADLINES, TRANSACTION_RETRY_MS } from '../base/limits.ts';
 import { Attempt, type Read, type ReadInterval, readName } from './attempt.ts';
-import { toInterval, isEmptyInterval } from './interval.ts';
 import { CoordinatedParts, toFence } from './coordination/coordinated-parts.ts';
 import type { MessageOptions, MessageStepOptions, Queue } from './coordination/queue.ts';
-import type { KeyOperationMapper } from './key-operation-mapper.ts';
 import type { Keyspace } from './keyspace.ts';
-import type { StoredItem } from './results.ts';
-import type { QueryOptions, ScanCallOptions, SetStepOptions } from './options.ts';
+import type { QueryOptions } from './options.ts';
 import { type Query, queryOver, toStatement, writes as isWriting } from './query/query.ts';
 import type { Statement } from './query/sql-template.ts';
 import { StatementError } from './query/statement-error.ts';
 import { TransactionStatements } from './query/transaction-statements.ts';
-import { type Row, scanPages } from './scan.ts';
+import { FIRST_KEY, TransactionKeys } from './transaction-keys.ts';
 
 /**
  * An interactive transaction, see {@link Client.transaction}. Reads see one state of all keyspaces and the own writes;
@@ -69,7 +53,11 @@ export class Transaction {
 
   /** The keys of a keyspace in this transaction. */
   in<T>(keyspace: Keyspace<T>): TransactionKeys<T> {
-    return new TransactionKeys(this.#attempt, keyspace.requestsFor(this.#attempt.transport));
+    return new TransactionKeys(
+      this.#attempt,
+      this.#statements,
+      keyspace.requestsFor(this.#attempt.transport),
+    );
   }
 
   /** Unless this grant still holds its lock at the commit, the transaction fails with `HF_LOCK_NOT_HELD`. */
@@ -124,134 +112,6 @@ export class Transaction {
     return query;
   }
 }
-
-/** A keyspace in a {@link Transaction}. */
-export class TransactionKeys<T> {
-  static {
-    checkMethods(this.prototype, TRANSACTION_KEYS);
-  }
-
-  readonly #attempt: Attempt;
-  readonly #requests: KeyOperationMapper<T>;
-
-  constructor(attempt: Attempt, requests: KeyOperationMapper<T>) {
-    this.#attempt = attempt;
-    this.#requests = requests;
-  }
-
-  /** Undefined when the key has no value. The revision of an own write is 0. */
-  async get(key: Key): Promise<StoredItem<T> | undefined> {
-    const attempt = this.#attempt.open();
-    const bytes = keyBytes(key);
-    const written = attempt.writes.get(this.#formatName(bytes));
-    if (written !== undefined) return this.#toItem(written);
-    const { keyspace } = this.#requests;
-    const revision = await attempt.snapshot(keyspace, bytes);
-    const read = { ...this.#requests.get(bytes, {}, revision), deadlineMs: attempt.deadlineMs };
-    // Before the value is decoded: a function that catches that error has also read the key.
-    const record: KeyOperationMapper<T>['item'] = (result, operation) => {
-      attempt.reads.set(this.#formatName(bytes), {
-        keyspace,
-        key: bytes,
-        revision: result.found ? result.revision : 0,
-      });
-      return this.#requests.item(result, operation);
-    };
-    return execute(attempt.transport, read, record, attempt.signal).catch(attempt.abort);
-  }
-
-  set(key: Key, value: T, options: SetStepOptions = {}): void {
-    const bytes = keyBytes(key);
-    const request = this.#requests.set(bytes, value, options);
-    // Only the last write of a key is sent, so it takes over the expiry that an earlier one would have left.
-    const earlier = options.keepTtl === true ? this.#attempt.writes.get(this.#formatName(bytes)) : undefined;
-    const { ttlMs, patchFlags, lease } = earlier ?? request;
-    this.#write({
-      kind: OpKind.put,
-      key: bytes,
-      value: request.value,
-      contentType: request.contentType,
-      ttlMs,
-      patchFlags,
-      lease,
-    });
-  }
-
-  delete(key: Key): void {
-    this.#write({ kind: OpKind.delete, key: keyBytes(key) });
-  }
-
-  /**
-   * The rows of an interval in the order of keys. The transaction fails to commit when another one adds, changes or
-   * removes a row up to the last one that was read. Over a connection to the nodes, at most SEEN_ROWS_MAX rows of each range. Does not see own writes.
-   *
-   * @throws HoldfastError `HF_BAD_REQUEST` for other options, such as `reverse`
-   */
-  scan(
-    options: Pick<ScanCallOptions, 'start' | 'end' | 'prefix' | 'limit' | 'pageSize'> = {},
-  ): AsyncGenerator<Row<T>, void, undefined> {
-    // A generator would read the bounds only when its first row is requested.
-    return this.#scan(capture(options));
-  }
-
-  async *#scan(options: ScanCallOptions): AsyncGenerator<Row<T>, void, undefined> {
-    const attempt = this.#attempt.open();
-    const { keyspace } = this.#requests;
-    const { start: first, end } = toInterval(options);
-    const start = first.length === 0 ? FIRST_KEY : first;
-    if (isEmptyInterval({ start, end })) return;
-    const revision = await attempt.snapshot(keyspace, start);
-    const read = { ...this.#requests.get(start, {}, revision), deadlineMs: attempt.deadlineMs };
-    const decodeRow = this.#requests.rowMaker(false);
-    const { limit, pageSize } = options;
-    const interval: ReadInterval = { keyspace, start, end: start, rows: [] };
-    const { rows } = interval;
-    const pages = scanPages(
-      attempt.transport,
-      read,
-      end,
-      { limit, pageSize, signal: attempt.signal },
-      decodeRow,
-    );
-    // Each row is recorded before the caller gets it, because the caller may never resume or close this generator.
-    try {
-      for await (const row of pages) {
-        if (rows.length === 0) attempt.intervals.push(interval);
-        rows.push({ key: row.keyBytes, revision: row.revision });
-        interval.end = keyBehind(row.keyBytes) ?? EMPTY_BYTES;
-        yield row as Row<T>;
-      }
-    } catch (error) {
-      attempt.abort(error);
-    }
-    if (limit !== undefined && rows.length >= limit) return;
-    if (rows.length === 0) attempt.intervals.push(interval);
-    interval.end = end;
-  }
-
-  #write(step: RequestedStep): void {
-    this.#attempt
-      .open()
-      .writes.set(this.#formatName(step.key), { keyspace: this.#requests.keyspace, ...step });
-  }
-
-  #formatName(key: Uint8Array): string {
-    return readName(this.#requests.keyspace, key);
-  }
-
-  #toItem({
-    kind,
-    key,
-    value = EMPTY_BYTES,
-    contentType = EMPTY_BYTES,
-  }: RequestedStep): StoredItem<T> | undefined {
-    const found = kind === OpKind.put;
-    return this.#requests.stepItem({ revision: 0, found, value, contentType, expiresAtMs: 0 }, key);
-  }
-}
-
-/** Keys are never empty, so this is the first possible one. */
-const FIRST_KEY = Uint8Array.of(0);
 
 /** Errors after which the function can run again: nothing was applied, and another attempt can succeed. */
 const REPEATABLE: ReadonlySet<string> = new Set(['HF_CONFLICT', 'HF_COMPACTED', 'HF_PRECONDITION_FAILED']);
@@ -374,7 +234,9 @@ async function runFunction<R>(
   rejectGenerator(result, 'the function of a transaction');
   if (attempt.failure !== undefined) throw attempt.failure;
   if (statements.isUnfinished)
-    throw badRequest('the function of a transaction has ended before one of its statements: await them');
+    throw badRequest(
+      'the function of a transaction has ended before one of its statements, patches or increments: await them',
+    );
   return { result };
 }
 

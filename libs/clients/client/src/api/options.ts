@@ -115,12 +115,22 @@ export interface IncrementOptions extends Omit<WriteCallOptions, 'context'>, Fen
 }
 
 /** The condition of a `compareAndSet`: exactly one of the two. */
-export interface CompareOptions extends SetOptions {
-  /** The key has exactly this revision. */
-  readonly ifRevision?: number;
-  /** The key has no value. */
-  readonly ifAbsent?: boolean;
-}
+export type CompareOptions = SetOptions &
+  (
+    | {
+        /** The key has exactly this revision. */
+        readonly ifRevision: number;
+        readonly ifAbsent?: false;
+      }
+    | {
+        /** The key has no value. */
+        readonly ifAbsent: true;
+        readonly ifRevision?: never;
+      }
+  );
+
+/** The options of an operation in a batch, which has one deadline and one signal for all. */
+export type PerCall<Options> = Options extends unknown ? Omit<Options, keyof CallOptions> : never;
 
 export interface WatchCallOptions extends Bounds {
   /** Only this key. It cannot be combined with other bounds. */

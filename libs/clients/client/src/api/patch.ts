@@ -9,15 +9,24 @@ import { encodeParameter } from './query/query.ts';
 
 /**
  * A merge patch (RFC 7396) for documents of the type `T`. Objects are merged, `null` removes an optional member, and every other
- * value, an array too, replaces the member.
+ * value, an array too, replaces the member. A merge patch cannot store `null`, so a required member does not accept it: use the
+ * operation `replace` of a JSON Patch. Only documents that are objects have merge patches.
  */
 export type MergePatch<T> = unknown extends T
   ? unknown
   : T extends readonly unknown[]
+    ? never
+    : T extends object
+      ? MemberPatch<T>
+      : never;
+
+type MemberPatch<T> = unknown extends T
+  ? unknown
+  : T extends readonly unknown[]
     ? T
     : T extends object
-      ? { readonly [Name in keyof T]?: MergePatch<T[Name]> | (object extends Pick<T, Name> ? null : never) }
-      : T;
+      ? { readonly [Name in keyof T]?: MemberPatch<T[Name]> | (object extends Pick<T, Name> ? null : never) }
+      : Exclude<T, null>;
 
 /** A JSON Pointer (RFC 6901) whose first token is a member of `T`, such as `/address/city`. The empty one is the whole document. */
 export type Pointer<T> = unknown extends T

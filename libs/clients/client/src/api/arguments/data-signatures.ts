@@ -141,6 +141,9 @@ export const TRANSACTION = {
 export const TRANSACTION_KEYS = {
   get: rejects({ key }),
   set: ATOMIC_STEPS.set,
+  update: rejects({ key, changes: value, options: options(PATCH_STEP) }),
+  patch: rejects({ key, operations, options: options(PATCH_STEP) }),
+  increment: rejects({ key, delta: optional(delta), options: options({ ttlMs, lease }) }),
   delete: ATOMIC_STEPS.delete,
   scan: throws({ options: options({ ...BOUNDS, limit, pageSize: SCAN.pageSize }) }),
 };

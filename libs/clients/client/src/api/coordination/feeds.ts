@@ -20,10 +20,20 @@ export interface FeedValue<T> {
   readonly base64?: string;
 }
 
-/** The body of a message from a change feed, as in `keyspace.queue<FeedEvent<User>>(name)`. */
-export interface FeedEvent<T = unknown> {
-  /** `existing`: a row that was there when the feed was created. */
-  readonly type: 'existing' | 'put' | 'delete' | 'expire';
+/**
+ * The body of a message from a change feed, as in `keyspace.queue<FeedEvent<User>>(name)`. Its `type` determines which of `old` and
+ * `new` it has. `existing` is a row that was there when the feed was created.
+ */
+export type FeedEvent<T = unknown> = FeedChange &
+  (
+    | { readonly type: 'existing'; readonly old: null; readonly new: FeedValue<T> }
+    | { readonly type: 'put'; readonly old: FeedValue<T> | null; readonly new: FeedValue<T> }
+    | { readonly type: 'delete'; readonly old: FeedValue<T>; readonly new: null }
+    | { readonly type: 'expire'; readonly old: FeedValue<T>; readonly new: null }
+  );
+
+/** The members of every {@link FeedEvent}. */
+interface FeedChange {
   readonly keyspace: string;
   /** A key that is not UTF-8 is in `key_base64url` instead. */
   readonly key?: string;
@@ -31,8 +41,6 @@ export interface FeedEvent<T = unknown> {
   readonly revision: number;
   /** If the feed has a condition: whether the new value fulfils it. */
   readonly matches?: boolean;
-  readonly old: FeedValue<T> | null;
-  readonly new: FeedValue<T> | null;
 }
 
 /**

@@ -36,13 +36,18 @@ export class TransactionStatements {
     const runner: StatementRunner = {
       page: (request) => {
         this.#due.delete(runner);
-        this.#pending++;
-        const page = this.#last.then(() => load(request)).finally(() => this.#pending--);
-        this.#last = page.catch(() => undefined);
-        return page;
+        return this.runInOrder(() => load(request));
       },
     };
     return { runner, expect: () => void this.#due.add(runner) };
+  }
+
+  /** Runs work that reads and then writes, after all such work that was started before. */
+  runInOrder<R>(work: () => Promise<R>): Promise<R> {
+    this.#pending++;
+    const result = this.#last.then(work).finally(() => this.#pending--);
+    this.#last = result.catch(() => undefined);
+    return result;
   }
 
   /** Replaces the intervals of scans by statements that read them, for a client that does not know the ranges. */

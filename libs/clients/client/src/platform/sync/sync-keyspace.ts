@@ -18,7 +18,7 @@ import { SYNC_KEYSPACE } from '../platform-signatures.ts';
 import type { SyncThread } from './sync-thread.ts';
 import { readRevision } from '../../api/read-revision.ts';
 
-type Sync<O> = Omit<O, 'signal'>;
+type Sync<O> = O extends unknown ? Omit<O, 'signal'> : never;
 type SyncScanCallOptions = Sync<ScanCallOptions>;
 
 /** The rows of a blocking scan. */

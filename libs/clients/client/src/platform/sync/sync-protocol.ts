@@ -16,7 +16,7 @@ import type { TlsOptions } from '../connect-options.ts';
  * transferred.
  */
 
-type Plain<O> = Omit<O, 'signal'>;
+type Plain<O> = O extends unknown ? Omit<O, 'signal'> : never;
 
 interface SyncScanOptions {
   readonly snapshot: boolean | undefined;

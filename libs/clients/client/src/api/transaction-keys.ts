@@ -1,0 +1,246 @@
+import { copyBytes, EMPTY_BYTES, type Revision } from '@holdfast/io';
+import {
+  capture,
+  execute,
+  type Key,
+  keyBytes,
+  type Operation,
+  type OpResult,
+  type RequestedStep,
+} from '@holdfast/transport';
+import { badRequest, KEEP_TTL, keyBehind, OpKind } from '@holdfast/wire';
+import { TRANSACTION_KEYS } from './arguments/data-signatures.ts';
+import { checkMethods } from './arguments/signature.ts';
+import { type Attempt, type ReadInterval, readName } from './attempt.ts';
+import { isEmptyInterval, toInterval } from './interval.ts';
+import type { KeyOperationMapper } from './key-operation-mapper.ts';
+import { type Content, incrementContent, patchContent } from './local-changes.ts';
+import type { IncrementOptions, PatchStepOptions, ScanCallOptions, SetStepOptions } from './options.ts';
+import type { MergePatch, PatchOperation } from './patch.ts';
+import type { TransactionStatements } from './query/transaction-statements.ts';
+import type { Counted, Patched, StoredItem } from './results.ts';
+import { type Row, scanPages } from './scan.ts';
+
+type Expiry = Pick<RequestedStep, 'ttlMs' | 'lease' | 'patchFlags'>;
+
+/** A keyspace in a {@link Transaction}. */
+export class TransactionKeys<T> {
+  static {
+    checkMethods(this.prototype, TRANSACTION_KEYS);
+  }
+
+  readonly #attempt: Attempt;
+  readonly #requests: KeyOperationMapper<T>;
+  readonly #statements: TransactionStatements;
+
+  constructor(attempt: Attempt, statements: TransactionStatements, requests: KeyOperationMapper<T>) {
+    this.#statements = statements;
+    this.#attempt = attempt;
+    this.#requests = requests;
+  }
+
+  /** Undefined when the key has no value. The revision of an own write is 0. */
+  async get(key: Key): Promise<StoredItem<T> | undefined> {
+    const attempt = this.#attempt.open();
+    const bytes = keyBytes(key);
+    const written = attempt.writes.get(this.#formatName(bytes));
+    return written === undefined ? this.#read(bytes, this.#requests.item) : this.#toItem(written);
+  }
+
+  async #read<R>(bytes: Uint8Array, map: (result: OpResult, operation: Operation) => R): Promise<R> {
+    const attempt = this.#attempt;
+    const { keyspace } = this.#requests;
+    const revision = await attempt.snapshot(keyspace, bytes);
+    const read = { ...this.#requests.get(bytes, {}, revision), deadlineMs: attempt.deadlineMs };
+    // Before the value is decoded: a function that catches that error has also read the key.
+    const record: typeof map = (result, operation) => {
+      attempt.reads.set(this.#formatName(bytes), {
+        keyspace,
+        key: bytes,
+        revision: result.found ? result.revision : 0,
+      });
+      return map(result, operation);
+    };
+    return execute(attempt.transport, read, record, attempt.signal).catch(attempt.abort);
+  }
+
+  /** Writes a value at the commit. The value is encoded at once. */
+  set(key: Key, value: T, options: SetStepOptions = {}): void {
+    const bytes = keyBytes(key);
+    const request = this.#requests.set(bytes, value, options);
+    // Only the last write of a key is sent, so it takes over the expiry that an earlier one would have left.
+    const earlier = options.keepTtl === true ? this.#attempt.writes.get(this.#formatName(bytes)) : undefined;
+    const { ttlMs, patchFlags, lease } = earlier ?? request;
+    this.#write({
+      kind: OpKind.put,
+      key: bytes,
+      value: request.value,
+      contentType: request.contentType,
+      ttlMs,
+      patchFlags,
+      lease,
+    });
+  }
+
+  /** Applies a merge patch, like {@link Keyspace.update}. It reads the key and must be awaited, like {@link patch}. */
+  async update(key: Key, changes: MergePatch<T>, options: PatchStepOptions = {}): Promise<Patched<T>> {
+    return this.#patch(keyBytes(key), changes, false, options);
+  }
+
+  /**
+   * Applies a JSON Patch, with the errors of {@link Keyspace.patch}. It reads the key, and the new document is written at the commit,
+   * so the revision of the result is 0. If the function ends without awaiting it, the transaction fails with `HF_BAD_REQUEST`.
+   */
+  async patch(
+    key: Key,
+    operations: readonly PatchOperation<T>[],
+    options: PatchStepOptions = {},
+  ): Promise<Patched<T>> {
+    return this.#patch(keyBytes(key), operations, true, options);
+  }
+
+  /** Adds to a counter, like {@link Keyspace.increment}. It reads the key and must be awaited, like {@link patch}. */
+  async increment(
+    key: Key,
+    delta = 1,
+    options: Pick<IncrementOptions, 'ttlMs' | 'lease'> = {},
+  ): Promise<Counted> {
+    const { key: bytes, ttlMs, lease } = this.#requests.increment(keyBytes(key), delta, options);
+    const { next } = await this.#change(bytes, { ttlMs, lease }, lease === undefined, (old) =>
+      incrementContent(old, delta),
+    );
+    return { value: next.counter, revision: 0 as Revision, replayed: false };
+  }
+
+  async #patch(
+    key: Uint8Array,
+    given: unknown,
+    isJsonPatch: boolean,
+    options: PatchStepOptions,
+  ): Promise<Patched<T>> {
+    const { returning } = options;
+    const step = this.#requests.patch(key, given, isJsonPatch, options);
+    const { ttlMs, lease } = step;
+    const keepsExpiry = (ttlMs ?? lease) === undefined;
+    const { old, next } = await this.#change(key, { ttlMs, lease }, keepsExpiry, (content) =>
+      patchContent(content, step),
+    );
+    const returned = returning && { old, new: next }[returning];
+    const item = returned && this.#toItem({ kind: OpKind.put, key, ...returned });
+    return { revision: 0 as Revision, existed: old !== undefined, replayed: false, value: item?.value };
+  }
+
+  /**
+   * Reads a key, and writes what `compute` returns for its value.
+   *
+   * @param keepsExpiry `expiry` applies only if the key has no value
+   */
+  #change<Next extends Content>(
+    key: Uint8Array,
+    expiry: Expiry,
+    keepsExpiry: boolean,
+    compute: (old: Content | undefined) => Next,
+  ): Promise<{ readonly old: Content | undefined; readonly next: Next }> {
+    const attempt = this.#attempt.open();
+    const { keyspace } = this.#requests;
+    const name = this.#formatName(key);
+    const change = async () => {
+      const earlier = attempt.open().writes.get(name);
+      let old = earlier?.kind === OpKind.put ? toContent(earlier) : undefined;
+      if (earlier === undefined)
+        old = await this.#read(key, (result) => (result.found ? toContent(result) : undefined));
+      const next = compute(old);
+      const kept: Expiry = earlier ?? { patchFlags: KEEP_TTL };
+      const { ttlMs, lease, patchFlags } = keepsExpiry && old !== undefined ? kept : expiry;
+      const { value, contentType } = next;
+      attempt
+        .open()
+        .writes.set(name, { kind: OpKind.put, keyspace, key, value, contentType, ttlMs, lease, patchFlags });
+      return { old, next };
+    };
+    attempt.changing.push(name);
+    return this.#statements.runInOrder(() => change().finally(() => attempt.changing.shift()));
+  }
+
+  /** Deletes a key at the commit. */
+  delete(key: Key): void {
+    this.#write({ kind: OpKind.delete, key: keyBytes(key) });
+  }
+
+  /**
+   * The rows of an interval in the order of keys. The transaction fails to commit when another one adds, changes or
+   * removes a row up to the last one that was read. Over a connection to the nodes, at most SEEN_ROWS_MAX rows of each range. Does not see own writes.
+   *
+   * @throws HoldfastError `HF_BAD_REQUEST` for other options, such as `reverse`
+   */
+  scan(
+    options: Pick<ScanCallOptions, 'start' | 'end' | 'prefix' | 'limit' | 'pageSize'> = {},
+  ): AsyncGenerator<Row<T>, void, undefined> {
+    // A generator would read the bounds only when its first row is requested.
+    return this.#scan(capture(options));
+  }
+
+  async *#scan(options: ScanCallOptions): AsyncGenerator<Row<T>, void, undefined> {
+    const attempt = this.#attempt.open();
+    const { keyspace } = this.#requests;
+    const { start: first, end } = toInterval(options);
+    const start = first.length === 0 ? FIRST_KEY : first;
+    if (isEmptyInterval({ start, end })) return;
+    const revision = await attempt.snapshot(keyspace, start);
+    const read = { ...this.#requests.get(start, {}, revision), deadlineMs: attempt.deadlineMs };
+    const decodeRow = this.#requests.rowMaker(false);
+    const { limit, pageSize } = options;
+    const interval: ReadInterval = { keyspace, start, end: start, rows: [] };
+    const { rows } = interval;
+    const pages = scanPages(
+      attempt.transport,
+      read,
+      end,
+      { limit, pageSize, signal: attempt.signal },
+      decodeRow,
+    );
+    // Each row is recorded before the caller gets it, because the caller may never resume or close this generator.
+    try {
+      for await (const row of pages) {
+        if (rows.length === 0) attempt.intervals.push(interval);
+        rows.push({ key: row.keyBytes, revision: row.revision });
+        interval.end = keyBehind(row.keyBytes) ?? EMPTY_BYTES;
+        yield row as Row<T>;
+      }
+    } catch (error) {
+      attempt.abort(error);
+    }
+    if (limit !== undefined && rows.length >= limit) return;
+    if (rows.length === 0) attempt.intervals.push(interval);
+    interval.end = end;
+  }
+
+  #write(step: RequestedStep): void {
+    const { changing, writes } = this.#attempt.open();
+    const name = this.#formatName(step.key);
+    if (changing.includes(name))
+      throw badRequest('a patch or an increment of this key is still running: await it first');
+    writes.set(name, { keyspace: this.#requests.keyspace, ...step });
+  }
+
+  #formatName(key: Uint8Array): string {
+    return readName(this.#requests.keyspace, key);
+  }
+
+  #toItem({
+    kind,
+    key,
+    value = EMPTY_BYTES,
+    contentType = EMPTY_BYTES,
+  }: RequestedStep): StoredItem<T> | undefined {
+    const found = kind === OpKind.put;
+    return this.#requests.stepItem({ revision: 0, found, value, contentType, expiresAtMs: 0 }, key);
+  }
+}
+
+/** Keys are never empty, so this is the first possible one. */
+export const FIRST_KEY = Uint8Array.of(0);
+
+function toContent({ value = EMPTY_BYTES, contentType = EMPTY_BYTES }: Partial<Content>): Content {
+  return { value: copyBytes(value), contentType: copyBytes(contentType) };
+}

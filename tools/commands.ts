@@ -171,6 +171,10 @@ const GEN: Cases = {
     about: 'the parser of the expressions of DynamoDB, from its grammar',
     file: 'libs/features/dynamodb/scripts/generate-parser.ts',
   },
+  api: {
+    about: 'docs/openapi.json, and the types and checks of both clients, from the schemas of the routes',
+    file: 'tools/api/main.ts',
+  },
   sdk: {
     about: 'the TypeScript SDK, from docs/openapi.json',
     file: 'tools/sdk/typescript.ts',

@@ -1,6 +1,6 @@
-"""Derives the synchronous client, `_sync`, from the asynchronous one, `_async`.
+"""Derives `_sync` from the asynchronous client, `_async`, and `_generated` from the OpenAPI document.
 
-Run `python generate.py` after a change in `_async`. With `--check`, it fails if `_sync` is out of date.
+Run `python generate.py` after a change of either. With `--check`, it fails if a module is out of date.
 """
 
 import re
@@ -10,6 +10,8 @@ import tempfile
 from pathlib import Path
 
 import unasync
+
+from generate_api import generate_modules
 
 ROOT = Path(__file__).parent
 PACKAGE = ROOT / "src" / "holdfast_kv"
@@ -34,24 +36,37 @@ def to_sync(source: Path) -> str:
         rule = unasync.Rule(str(source.parent), directory, REPLACEMENTS | names)
         unasync.unasync_files([str(source)], [rule])
         text = ASYNC_ONLY.sub("", (Path(directory) / source.name).read_text())
-    text = f"# Generated from {source.parent.name}/{source.name} by generate.py. Do not edit.\n{text}"
+    return finish(text, f"{source.parent.name}/{source.name}", source)
+
+
+def finish(text: str, origin: str, source: Path) -> str:
+    """Adds the header, and formats the text as if it were at `source`."""
+    text = f"# Generated from {origin} by generate.py. Do not edit.\n{text}"
     for command in (["check", "--select=I", "--fix-only"], ["format"]):
         ruff = [sys.executable, "-m", "ruff", *command, "--quiet", "--stdin-filename", str(source)]
         text = subprocess.run(ruff, input=text, capture_output=True, text=True, check=True, cwd=ROOT).stdout
     return text
 
 
-def main() -> None:
-    target = PACKAGE / "_sync"
-    wanted = {source.name: to_sync(source) for source in (PACKAGE / "_async").glob("*.py")}
+def write(target: Path, wanted: dict[str, str]) -> None:
     present = {path.name: path.read_text() for path in target.glob("*.py")}
     if "--check" in sys.argv:
-        sys.exit(None if present == wanted else "_sync is out of date: run python generate.py")
+        if present != wanted:
+            sys.exit(f"{target.name} is out of date: run python generate.py")
+        return
     target.mkdir(exist_ok=True)
     for name in present.keys() - wanted.keys():
         (target / name).unlink()
     for name, text in wanted.items():
         (target / name).write_text(text)
+
+
+def main() -> None:
+    sources = list((PACKAGE / "_async").glob("*.py"))
+    modules = generate_modules("".join(source.read_text() for source in sources))
+    target = PACKAGE / "_generated"
+    write(target, {name: finish(text, "docs/openapi.json", target / name) for name, text in modules.items()})
+    write(PACKAGE / "_sync", {source.name: to_sync(source) for source in sources})
 
 
 if __name__ == "__main__":

@@ -16,13 +16,20 @@ const FILES = readdirSync(join(PYTHON_SDK, 'tests')).filter((file) => /^test_.*\
 /** The scenarios of both forms of the client kill nodes and move ranges. */
 const needsNodes = (file: string): boolean => /^test_a?sync/.test(file);
 
-const skipReason = pythonSkipReason('mypy', 'pydantic', 'pytest', 'ruff', 'unasync');
+const skipReason = pythonSkipReason(
+  'datamodel_code_generator',
+  'mypy',
+  'pydantic',
+  'pytest',
+  'ruff',
+  'unasync',
+);
 
 it.for([
   { title: 'is formatted', args: ['-m', 'ruff', 'format', '--diff'] },
   { title: 'passes lint', args: ['-m', 'ruff', 'check'] },
   { title: 'passes mypy --strict', args: ['-m', 'mypy'] },
-  { title: 'has a current synchronous form', args: ['generate.py', '--check'] },
+  { title: 'has current generated modules', args: ['generate.py', '--check'] },
 ])('the Python client $title', async ({ args }, { skip }) => {
   skip(skipReason !== undefined, skipReason);
   await expect(runPython(args)).resolves.toBeTypeOf('string');

@@ -52,16 +52,16 @@ const REMOVED_NODES_MAX = 100_000;
 
 /** The change that an operator requests, in one step. */
 export interface MembershipChange {
-  readonly add?: readonly { readonly id: NodeId; readonly address: Address }[];
-  readonly remove?: readonly NodeId[];
+  readonly add?: readonly { readonly id: NodeId; readonly address: Address }[] | undefined;
+  readonly remove?: readonly NodeId[] | undefined;
   /** Nodes that should lead no ranges and get no new replicas. */
-  readonly drain?: readonly NodeId[];
+  readonly drain?: readonly NodeId[] | undefined;
   /** Drained nodes that are in use again. */
-  readonly undrain?: readonly NodeId[];
+  readonly undrain?: readonly NodeId[] | undefined;
   /** Voters of each range: 1, 3, 5 or 7. */
-  readonly replicas?: number;
+  readonly replicas?: number | undefined;
   /** Ends an upgrade: from now on the cluster uses the formats of this release. */
-  readonly finalize?: true;
+  readonly finalize?: true | undefined;
 }
 
 /** As it is stored: `diskId` has its first name. */

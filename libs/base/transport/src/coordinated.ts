@@ -1,4 +1,5 @@
 import type { KeyspaceId } from '@holdfast/io';
+import type { EnqueueMessagesBody } from './generated/api.ts';
 
 /** A lock, an election, a queue or a rate limit. Each of the four has names of its own, which are not keys of the keyspace. */
 export interface Named {
@@ -18,24 +19,7 @@ export interface Fence extends LockName {
   readonly token: number;
 }
 
-export interface NewMessage {
-  /** JSON text. The bodies that one request adds to one queue have at most 256 KiB together. */
-  readonly body: string;
-  /** The message is not delivered before so many milliseconds after its commit. Default 0. */
-  readonly delayMs?: number | undefined;
-  /** 0 to 255. Messages with a higher priority are delivered first. Default 0. */
-  readonly priority?: number | undefined;
-  /** Messages of one group are delivered one at a time, in the order of their commits. A name like that of a queue. */
-  readonly group?: string | undefined;
-  /** The queue accepts one message with this id within `deduplicationMs`. A name like that of a queue. */
-  readonly deduplicationId?: string | undefined;
-  /** Default: five minutes. */
-  readonly deduplicationMs?: number | undefined;
-  /** After so many deliveries without an acknowledgement, the message becomes a dead letter. Default 10. */
-  readonly maxAttempts?: number | undefined;
-  /** The delay of the first retry in milliseconds. It doubles with each further one, up to an hour. Default 1,000. */
-  readonly backoffMs?: number | undefined;
-}
+export interface NewMessage extends Readonly<EnqueueMessagesBody['messages'][number]> {}
 
 /** One delivery of a message. */
 export interface Delivery extends Named {

@@ -36,7 +36,7 @@ export interface DefinitionOptions extends CallOptions {
    * A lock, or its keyspace, name and token. The change fails with `HF_LOCK_NOT_HELD` if that grant has ended, so a delayed request
    * cannot undo the work of a later holder.
    */
-  readonly fence?: Fence | undefined;
+  readonly fence?: Fence;
 }
 
 /** The longest wait for a node to apply a change of the records, in milliseconds. */

@@ -26,6 +26,7 @@ import type {
   NewMessage,
   Operation,
 } from '@holdfast/transport';
+import type * as Api from '@holdfast/transport/api';
 import type { FeedInfo, FeedPage, FeedRequest, FeedRestart } from './feeds/feed-types.ts';
 import type { MESSAGE_STATES } from './limits.ts';
 import type { NamesPage } from './list-names.ts';
@@ -45,18 +46,10 @@ export interface RequestOptions
 /** For the requests that are one transaction, which can be repeated under an idempotency key. */
 export interface WriteOptions extends RequestOptions, Idempotency {}
 
-export interface LeaseGrant {
-  readonly id: number;
-  /** The lease lasts for at least so many milliseconds from the moment when the request was sent. */
-  readonly ttlMs: number;
-}
+export interface LeaseGrant extends Api.GrantLeaseResult {}
 
-export interface LeaseInfo extends LeaseGrant {
-  /** When it was granted or last renewed, in milliseconds since 1970. */
-  readonly renewedAtMs: number;
+export interface LeaseInfo extends Omit<Api.GetLeaseResult, 'keys'> {
   readonly keys: readonly { readonly keyspace: string; readonly key: Uint8Array }[];
-  /** The locks and elections that it holds or waits for. */
-  readonly locks: readonly (LockName & { readonly keyspace: string })[];
 }
 
 export interface RevokeOptions extends RequestOptions {
@@ -65,222 +58,61 @@ export interface RevokeOptions extends RequestOptions {
 }
 
 /** Holders of a `shared` lock exclude only other modes. A `counting` lock has at most `permits` holders. */
-export type LockMode = 'exclusive' | 'shared' | 'counting';
+export type LockMode = NonNullable<AcquireRequest['mode']>;
 
-export interface AcquireRequest extends LockName {
-  /** Default `exclusive`, which is the only mode of elections. */
-  readonly mode?: LockMode | undefined;
-  /** Required with the mode `counting`, and refused with the others. */
-  readonly permits?: number | undefined;
-  /** The request ends with this lease. Without one, it has a lease of its own, which is renewed while the request waits. */
-  readonly lease?: number | undefined;
-  /** Of its own lease, in milliseconds; not with `lease`. Default 10,000. */
-  readonly ttlMs?: number | undefined;
-  /** Longest wait in milliseconds, at most WAIT_MS_MAX. Default 0. */
-  readonly waitMs?: number | undefined;
-  /**
-   * Unique for each acquisition, like a UUID: 1 to 64 letters, digits, `-` and `_`. A repetition with the same id continues the
-   * first request. A request with an id and `waitMs` keeps its place when the wait ends or is cancelled, until it is released by its
-   * id or its lease ends.
-   */
-  readonly requestId?: string | undefined;
-  /** JSON text of at most 4 KiB that describes the holder to others. */
-  readonly value?: string | undefined;
-}
+export interface AcquireRequest extends LockName, Api.AcquireLockBody {}
 
-export interface LockGrant {
-  /** The fencing token. It is greater than those of all earlier grants of this lock. */
-  readonly token: number;
-  /**
-   * Nobody else gets the lock for at least so many milliseconds from the moment when the request was sent, unless it is released.
-   * Undefined after an acquisition with `lease`, whose holder knows how long that lasts.
-   */
-  readonly validForMs: number | undefined;
-}
+export interface LockGrant extends Api.AcquireLockResult {}
 
 /** Exactly one of `token` and `requestId`. */
-export interface ReleaseRequest extends LockName {
-  readonly token?: number | undefined;
-  /** Also ends a request that waits, or that has not arrived yet. */
-  readonly requestId?: string | undefined;
-}
+export interface ReleaseRequest extends LockName, Api.ReleaseLockBody {}
 
-export interface InspectLockRequest extends LockName {
-  /** Waits while this is the token of the first holder; 0: while there is none. Required with `waitMs`. */
-  readonly known?: number | undefined;
-  /** Longest wait in milliseconds, at most WAIT_MS_MAX. The state is returned after it, even if it has not changed. */
-  readonly waitMs?: number | undefined;
-}
+export interface InspectLockRequest extends LockName, Api.GetLockQuery {}
 
-export interface LockState {
-  /** In the order of their tokens. */
-  readonly holders: readonly {
-    readonly token: number;
-    readonly mode: LockMode;
-    readonly value: string | undefined;
-  }[];
-  /** The number of requests that wait. */
-  readonly waiting: number;
-}
+export interface LockState extends Api.GetLockResult {}
 
-export interface Enqueued {
-  /** For a duplicate: the id of the first message. */
-  readonly id: string;
-  /** The queue has already accepted a message with this deduplication id, and nothing was added. */
-  readonly isDuplicate: boolean;
-}
+export interface Enqueued extends Readonly<Api.EnqueueMessagesResult['messages'][number]> {}
 
-export interface ReceiveRequest extends Named {
-  /** 1 to 100. Default 1. */
-  readonly maxMessages?: number | undefined;
-  /** Longest wait for the first message in milliseconds, at most WAIT_MS_MAX. Default 0. */
-  readonly waitMs?: number | undefined;
-  /** The messages are not delivered again for so many milliseconds. Default 30,000. */
-  readonly visibilityMs?: number | undefined;
-}
+export interface ReceiveRequest extends Named, Api.ReceiveMessagesBody {}
 
-export interface MessageInfo {
-  readonly id: string;
-  /** JSON text, exactly as it was enqueued. */
-  readonly body: string;
-  readonly priority: number;
-  readonly group: string | undefined;
-  /** Its deliveries so far, including this one. */
-  readonly attempts: number;
-  readonly maxAttempts: number;
-  /** Milliseconds since 1970. */
-  readonly enqueuedAtMs: number;
-  /** Why the last failed attempt has failed. */
-  readonly error: string | undefined;
-  /** The name of the schedule that has enqueued it. */
-  readonly schedule?: string | undefined;
-  /** With `schedule`: the time of its occurrence, in milliseconds since 1970. */
-  readonly scheduledAtMs?: number | undefined;
-}
+export interface MessageInfo extends Omit<ListedMessage, 'dueAtMs'> {}
 
-export interface ReceivedMessage extends MessageInfo {
-  /** Names this delivery. It becomes stale when the message is acknowledged or returned to the queue. */
-  readonly receipt: string;
-  /** It is not delivered again for at least so many milliseconds from the moment when the request was sent. */
-  readonly validForMs: number;
-  /** Its earlier deliveries have timed out, so it may crash its worker. That should process no other message at the same time. */
-  readonly runsAlone?: boolean | undefined;
-}
+export interface ReceivedMessage extends Readonly<Api.ReceiveMessagesResult['messages'][number]> {}
 
-export interface RetryRequest extends Delivery {
-  /** Milliseconds until the next delivery. Default: the back-off of the message. */
-  readonly delayMs?: number | undefined;
-  /** Makes it a dead letter even if it has attempts left; not with `delayMs`. */
-  readonly dead?: boolean | undefined;
-  /** This delivery does not count as an attempt; not with `dead`. */
-  readonly keepsAttempt?: boolean | undefined;
-  /** Stored with the message. Only its first 1,000 characters are kept. */
-  readonly error?: string | undefined;
-}
+export interface RetryRequest extends Named, Api.RetryMessageBody {}
 
 /** Selects dead letters: those with `ids`, or else the first `limit`. */
-export interface DeadLetterSelection extends Named {
-  /** 1 to 100. Unknown ids are skipped. */
-  readonly ids?: readonly string[] | undefined;
-  /** 1 to 100; not with `ids`. Default 100. */
-  readonly limit?: number | undefined;
-}
+export interface DeadLetterSelection extends Named, Api.RedriveMessagesBody {}
 
-export interface QueueStats {
-  /** The sum of `ready`, `delayed` and `blocked`. */
-  readonly waiting: number;
-  /** Messages that a receiver would get now. */
-  readonly ready: number;
-  /** Messages whose delay or back-off has not passed. */
-  readonly delayed: number;
-  /** Messages behind another one of their group. For a moment after its enqueue, a message with a delay or a group counts here too. */
-  readonly blocked: number;
-  /** Messages that were delivered, and neither acknowledged nor returned to the queue yet. */
-  readonly inFlight: number;
-  readonly dead: number;
-  /** Milliseconds since the oldest ready message became due; undefined if none is ready. */
-  readonly oldestAgeMs: number | undefined;
-}
+export interface QueueStats extends Api.GetQueueResult {}
 
 /** See {@link QueueStats}. */
 export type MessageState = (typeof MESSAGE_STATES)[number];
 
-export interface ListMessagesRequest extends Named {
-  readonly state: MessageState;
-  /** Of the previous page. */
-  readonly cursor?: string | undefined;
-  /** 1 to 100. Default 100. */
-  readonly limit?: number | undefined;
-}
+export interface ListMessagesRequest extends Named, Api.ListMessagesQuery {}
 
-export interface ListedMessage extends MessageInfo {
-  /** When it becomes or became due, or when its visibility timeout ends, in milliseconds since 1970. Undefined: it was ready from its enqueue on. */
-  readonly dueAtMs: number | undefined;
-}
+export interface ListedMessage extends Readonly<MessagePage['messages'][number]> {}
 
-export interface MessagePage {
-  readonly messages: readonly ListedMessage[];
-  /** Undefined after the last page. A page with a cursor can be short or empty. */
-  readonly cursor: string | undefined;
-}
+export interface MessagePage extends Api.ListMessagesResult {}
 
-export interface ListQueuesRequest extends Pick<Named, 'keyspace'> {
-  readonly prefix?: string | undefined;
-  /** `next` of the previous page. */
-  readonly after?: string | undefined;
-  /** 1 to 100. Default 100. */
-  readonly limit?: number | undefined;
-}
+export interface ListQueuesRequest extends Pick<Named, 'keyspace'>, Api.ListQueuesQuery {}
 
-export interface MessageReference extends Named {
-  readonly id: string;
-}
+export interface MessageReference extends Named, Api.CancelMessageBody {}
 
-export interface MessageChange {
-  /** False unless the message was ready, delayed or blocked. */
-  readonly isChanged: boolean;
-  /** Its state before the request; undefined if the queue did not have it. */
-  readonly state: MessageState | undefined;
-}
+export interface MessageChange extends Api.CancelMessageResult {}
 
-export interface Replaced {
-  /** Of the new message. */
-  readonly id: string;
-  /** Undefined if no message with this deduplication id was waiting. */
-  readonly replacedId: string | undefined;
-}
+export interface Replaced extends Api.ReplaceMessageResult {}
 
 export interface PurgeRequest extends Named {
   /** Also forgets the queue and its deduplication ids. */
   readonly deletesQueue?: boolean | undefined;
 }
 
-export interface Purged {
-  /** The messages that this request has removed. */
-  readonly purged: number;
-  /** False if the request has to be repeated. */
-  readonly isComplete: boolean;
-}
+export interface Purged extends Api.PurgeQueueResult {}
 
-export interface RateLimitRequest extends Named {
-  /** Units per period, at most 1,000 for each of its milliseconds. */
-  readonly limit: number;
-  readonly periodMs: number;
-  /** Units that can be taken at once. Default: `limit`. */
-  readonly burst?: number | undefined;
-  /** Units to take: 1 to `burst`. Default 1. */
-  readonly cost?: number | undefined;
-}
+export interface RateLimitRequest extends Named, Api.TakeRateLimitBody {}
 
-export interface RateLimitResult {
-  readonly allowed: boolean;
-  /** Units that could be taken now. */
-  readonly remaining: number;
-  /** Milliseconds until a denied request would be allowed; 0 for an allowed one. */
-  readonly retryAfterMs: number;
-  /** Milliseconds until the whole burst is available again. */
-  readonly resetAfterMs: number;
-}
+export interface RateLimitResult extends Api.TakeRateLimitResult {}
 
 /**
  * Every method fails with `HF_BAD_REQUEST` for values beyond the limits in `limits.ts`, before anything is changed. Those with a

@@ -53,7 +53,14 @@ export {
   type FeedRestart,
 } from './feeds/feed-types.ts';
 export type { FeedRecord, FeedRecovery } from './feeds/feed-recovery.ts';
-export { fromJsonForm, type FromJsonForm, JSON_TEXT_MEMBERS, toJsonForm } from './json-form.ts';
+export {
+  fromJsonForm,
+  type FromJsonForm,
+  JSON_TEXT_MEMBERS,
+  toCamelCase,
+  toJsonForm,
+  toSnakeCase,
+} from './json-form.ts';
 export { type HoldReaper, startHoldReaper } from './holds/hold-reaper.ts';
 export { type LeaseReaper, startLeaseReaper } from './leases/lease-reaper.ts';
 export { type Duty, runWhile } from './duty.ts';

@@ -28,7 +28,7 @@ export function toJsonForm(value: unknown): string {
   for (const [name, member] of Object.entries(value)) {
     if (member === undefined) continue;
     const text = JSON_TEXT_MEMBERS.has(name) ? (member as string) : toJsonForm(member);
-    members.push(`"${name.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)}":${text}`);
+    members.push(`"${toSnakeCase(name)}":${text}`);
   }
   return `{${members.join(',')}}`;
 }
@@ -43,9 +43,16 @@ function convert(json: unknown): unknown {
   if (Array.isArray(json)) return json.map(convert);
   if (typeof json !== 'object' || json === null) return json;
   return Object.fromEntries(
-    Object.entries(json).map(([name, member]) => [
-      name.replaceAll(/_([a-z])/g, (_, letter: string) => letter.toUpperCase()),
-      convert(member),
-    ]),
+    Object.entries(json).map(([name, member]) => [toCamelCase(name), convert(member)]),
   );
+}
+
+/** The name of a member in the HTTP API: `ttl_ms` for `ttlMs`. */
+export function toSnakeCase(name: string): string {
+  return name.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+}
+
+/** The inverse of {@link toSnakeCase}. */
+export function toCamelCase(name: string): string {
+  return name.replaceAll(/_([a-z])/g, (_, letter: string) => letter.toUpperCase());
 }

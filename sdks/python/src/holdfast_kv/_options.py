@@ -6,6 +6,8 @@ from typing import Any, Generic, Literal, NotRequired, Protocol, TypeAlias, Type
 from uuid import UUID
 
 from ._errors import bad_request
+from ._generated import options as generated
+from ._generated.options import MessageOptions
 
 T = TypeVar("T")
 
@@ -186,18 +188,6 @@ class Check(Where, total=False):
     """The stored bytes must equal the encoding of this value."""
 
 
-class MessageOptions(TypedDict, total=False):
-    """The options of a message."""
-
-    delay_ms: int | None
-    priority: int | None
-    group: str | None
-    deduplication_id: str | None
-    deduplication_ms: int | None
-    max_attempts: int | None
-    backoff_ms: int | None
-
-
 class NewMessage(Generic[T]):
     """A body with options of its own, for `enqueue_many`."""
 
@@ -214,13 +204,28 @@ class ReplaceOptions(CallOptions, MessageOptions, total=False):
     pass
 
 
-class WebhookSettings(CallOptions, total=False):
+class WebhookSettings(CallOptions, generated.WebhookDefinition):
     """The settings of a webhook."""
 
-    format: Literal["plain", "cloudevents"] | None
-    timeout_ms: int | None
-    concurrency: int | None
-    paused: bool | None
+
+class RotateOptions(CallOptions, generated.WebhookRotation):
+    """For a new secret of a webhook."""
+
+
+class FeedOptions(CallOptions, generated.FeedDefinition):
+    """The definition of a change feed. Only `queue` is required."""
+
+
+class RestartOptions(CallOptions, generated.FeedRestart):
+    """For the restart of a change feed."""
+
+
+class ScheduleOptions(CallOptions, generated.ScheduleDefinition):
+    """The definition of a schedule. `cron` and `queue` are required."""
+
+
+class RateOptions(CallOptions, generated.Rate):
+    """A request to a rate limit. `limit` and `period_ms` are required."""
 
 
 class HoldOptions(CallOptions, total=False):
@@ -254,17 +259,10 @@ class Leaderless(TypedDict):
     values: NotRequired[Literal["latest", "counter", "set", "concurrent"]]
 
 
-class KeyspaceSettings(DefinitionOptions, total=False):
+class KeyspaceSettings(DefinitionOptions, generated.KeyspaceDefinition, total=False):
     """The settings of a keyspace."""
 
     replication: Literal["raft"] | Leaderless | None
-    default_ttl_ms: int | None
-    retention_ms: int | None
-    leader_zone: str | None
-    quota_bytes: int | None
-    replication_factor: int | None
-    key_bytes_max: int | None
-    value_bytes_max: int | None
 
 
 _CONDITIONS = frozenset({"fence", "if_revision", "if_absent", "if_exists", "where", "exists", "lease"})
@@ -281,3 +279,13 @@ def given(options: Mapping[str, Any], kind: type) -> dict[str, Any]:
         if value is None and name in _CONDITIONS:
             raise bad_request(f"{name} is None; omit it for an unconditional operation")
     return {name: value for name, value in options.items() if value is not None}
+
+
+def split(options: Mapping[str, Any], kind: type) -> tuple[dict[str, Any], dict[str, Any]]:
+    """Like `given`, but returns the options of the call and the members of its request separately."""
+    if unknown := options.keys() - kind.__annotations__.keys():
+        raise TypeError(f"unexpected keyword argument {min(unknown)!r}")
+    if missing := vars(kind)["__required_keys__"] - options.keys():
+        raise TypeError(f"missing keyword argument {min(missing)!r}")
+    members = {name: value for name, value in options.items() if value is not None}
+    return {name: members.pop(name) for name in CallOptions.__annotations__ if name in members}, members

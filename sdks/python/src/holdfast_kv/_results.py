@@ -7,6 +7,7 @@ from typing import Any, Generic, Literal, TypeVar
 
 from ._codecs import Codec, to_model
 from ._errors import HoldfastError, Outcome, UniqueConflict, parse_conflict
+from ._generated import results as generated
 from ._options import Grant
 
 T = TypeVar("T")
@@ -263,36 +264,10 @@ def statement_error(changes: Changes, cause: HoldfastError | None) -> StatementE
 
 
 @dataclass(frozen=True)
-class KeyspaceInfo:
-    name: str
-    id: int
-    state: Literal["active", "deleting"]
-    default_ttl_ms: int
-    retention_ms: int
-    replication_factor: int
-    key_bytes_max: int
-    value_bytes_max: int
-    leader_zone: str | None = None
-    quota_bytes: int | None = None
-    full: bool = False
-    replication: Literal["raft"] | dict[str, Any] = "raft"
-    size: dict[str, int] | None = None
-    """Estimates of its `rows` and `bytes`, if they were requested and the caller can read all keys."""
-    restores: list[dict[str, Any]] | None = None
-    """Its latest restores, each with the revisions `after` and `until` of the undone changes, and `whole`."""
-
-
-@dataclass(frozen=True)
-class IndexInfo:
+class IndexInfo(generated.IndexMembers):
     """An index. Each field has a `path` and an `order`; `reason` says why a build has failed."""
 
-    name: str
-    fields: list[dict[str, str]]
-    unique: bool
     is_global: bool
-    where: str | None
-    state: Literal["building", "ready", "dropping", "failed"]
-    reason: str | None
     rows: int | None = field(default=None, repr=False, compare=False)
     """An estimate of the rows of a ready index; before that, the rows that its build has read."""
 
@@ -308,33 +283,13 @@ class RowViolation:
 
 
 @dataclass(frozen=True)
-class SchemaInfo:
+class SchemaInfo(generated.SchemaMembers):
     """The schema of a keyspace. It is `valid` when all rows have been checked, and none violates it.
 
     `rows` counts the checked rows, and `violations` has the first 100 of the `invalid_rows`.
     """
 
-    schema: dict[str, Any] | bool
-    state: Literal["validating", "valid"]
-    version: int
-    enforced: bool
-    complete: bool
-    rows: int
-    invalid_rows: int
     violations: list[RowViolation]
-
-
-@dataclass(frozen=True)
-class Enqueued:
-    id: str
-    is_duplicate: bool
-
-
-@dataclass(frozen=True)
-class Replaced:
-    id: str
-    replaced_id: str | None
-    """None if no message with this deduplication id was waiting."""
 
 
 @dataclass(frozen=True)
@@ -366,93 +321,21 @@ class StoredMessage(Generic[T]):
 
 
 @dataclass(frozen=True)
-class QueueStats:
-    waiting: int
-    ready: int
-    delayed: int
-    blocked: int
-    in_flight: int
-    dead: int
-    oldest_age_ms: int | None
-
-
-@dataclass(frozen=True)
-class Feed:
-    """The definition and the state of a change feed."""
-
-    name: str
-    queue: str
-    prefix: str
-    where: str | None
-    include_existing: bool
-    omit_unchanged: bool
-    max_backlog: int
-    max_lag_ms: int
-    max_attempts: int | None
-    backoff_ms: int | None
-    state: str
-    """`copying`, `running`, `blocked` or `failed`."""
-    failure: str | None
-    """`lag_exceeded`, `history_lost` or `restored`."""
-    start_revision: int
-    revision: int
-    """All changes up to this revision have been enqueued."""
-    lag_ms: int
-    events: int
-    owner: dict[str, str] | None
-    """The `id` and the `tenant` of the principal that has put it last."""
-
-
-@dataclass(frozen=True)
-class Webhook:
-    keyspace: str
-    queue: str
-    url: str
-    format: str
-    timeout_ms: int
-    concurrency: int
-    paused: bool
-    owner: dict[str, str] | None
-    """The `id` and the `tenant` of the principal that has set it last."""
-    overlap_ends_at_ms: int | None
-    """When the last of the earlier secrets expires; None if only the current one is valid."""
+class Webhook(generated.WebhookMembers):
     secret: str | None = field(repr=False)
     """Only after the creation and after a rotation."""
 
 
 @dataclass(frozen=True)
-class Schedule:
+class Schedule(generated.ScheduleMembers):
     """The definition and the progress of a schedule. Times are milliseconds since 1970."""
 
-    name: str
-    cron: str
-    time_zone: str
-    queue: str
-    body: Any
-    priority: int | None
-    group: str | None
-    max_attempts: int | None
-    backoff_ms: int | None
-    catch_up_ms: int
-    overlap: Literal["allow", "skip"]
-    paused: bool
-    next_at_ms: int
-    last_at_ms: int | None
     skipped: tuple[int, int] | None
     """The start and the end of the latest time span whose occurrences were skipped."""
-    failure: str | None
-    """Why it has stopped. Putting it again restarts it."""
-    owner: dict[str, str] | None
-    """The `id` and the `tenant` of its API key, or of the root key."""
 
 
 @dataclass(frozen=True)
-class RateLimitResult:
-    allowed: bool
-    remaining: int
-    retry_after_ms: int
-    reset_after_ms: int
-
+class RateLimitResult(generated.RateLimitMembers):
     def __bool__(self) -> bool:
         return self.allowed
 
@@ -521,71 +404,10 @@ class LeaseInfo:
 
 
 @dataclass(frozen=True)
-class OperationRecord:
-    """The stored result of a write with an idempotency key. `code` is that of its error, if it has failed."""
-
-    operation: Literal["put", "delete", "increment", "transaction", "delete_range", "statement", "call"]
-    outcome: Outcome
-    code: str | None
-    revision: int
-    value: int | None
-    """The result of an increment."""
-    existed: bool | None
-    succeeded: bool | None
-    """Whether the checks of a transaction have held."""
-    expires_at: datetime
-
-
-@dataclass(frozen=True)
-class VerifiedIndex:
-    """The keys whose entries an index lacks, and those of entries that belong to no row."""
-
-    revision: int
-    rows: int
-    entries: int
-    missing: list[str]
-    foreign: list[str]
-
-
-@dataclass(frozen=True)
-class Replica:
-    """A replica of a leaderless keyspace. If it cannot be reached, it has only the code of the `error`."""
-
-    node: int
-    error: str | None
-    complete: bool | None
-    keys: int | None
-    settled_ms: int | None
-    others: list[dict[str, Any]] | None
-
-
-@dataclass(frozen=True)
-class Repaired:
-    """The differences that a repair has removed, and the nodes that it could not reach."""
-
-    differences: int
-    unreachable: list[int]
-
-
-@dataclass(frozen=True)
-class ApiKey:
+class ApiKey(generated.ApiKeyMembers):
     """An API key. `prefix` is the beginning of its secret."""
 
-    id: str
-    prefix: str
-    name: str
-    tenant: str
-    state: Literal["active", "expired", "revoked"]
     grants: list[Grant]
-    limits: dict[str, float]
-    created_at: datetime
-    created_by: str | None
-    last_used_at: datetime | None
-    expires_at: datetime | None
-    revoked_at: datetime | None
-    rotated_at: datetime | None
-    overlap_ends_at: datetime | None
-    """When the last of its earlier secrets expires."""
     schedules: list[dict[str, str]] | None
     """From `revoke_key`: the `keyspace` and `name` of its schedules, which have stopped."""
     feeds: list[dict[str, str]] | None
@@ -597,28 +419,11 @@ class ApiKey:
 
 
 @dataclass(frozen=True)
-class DynamoDbCredential:
+class DynamoDbCredential(generated.CredentialMembers):
     """A credential for the API of DynamoDB. It acts as its `owner`, the principal that has issued it."""
 
-    access_key_id: str
-    name: str
-    owner: str
-    tenant: str
-    state: Literal["active", "revoked", "ended", "unreadable"]
-    created_at: datetime
-    expires_at: datetime | None
-    revoked_at: datetime | None
     secret_access_key: str | None = field(repr=False)
     """Only `issue_dynamodb_credential` returns it."""
-
-
-@dataclass(frozen=True)
-class RewrappedSecrets:
-    """`key_id` is that of the active wrapping key. The gateway lacks the keys of the `unreadable` secrets."""
-
-    key_id: str | None
-    rewrapped: int
-    unreadable: list[str]
 
 
 @dataclass(frozen=True)

@@ -1,4 +1,5 @@
 import { useSignal } from '@preact/signals';
+import type * as Json from '@holdfast/transport/api-json';
 import { request } from '../api/request.ts';
 import { changes, useResource } from '../api/resource.ts';
 import { indentedJson } from '../data/value-forms.ts';
@@ -22,18 +23,7 @@ const OUTCOMES = {
 } as const satisfies Record<string, IconName>;
 
 /** The displayed members of a record in the response to `GET /v1/audit`. */
-interface AuditRecord {
-  readonly sequence: number;
-  readonly time: string;
-  readonly action: string;
-  readonly outcome: keyof typeof OUTCOMES;
-  readonly actor: { readonly type: string; readonly id?: string };
-  readonly address?: string;
-  readonly resource?: string;
-  readonly keyspace?: string;
-  readonly route?: string;
-  /** Of a summary: the number of its events. */
-  readonly count?: number;
+interface AuditRecord extends Json.AuditRecord {
   /** The whole record, as it was sent. */
   readonly json: string;
 }

@@ -1,3 +1,4 @@
+import type * as Json from '@holdfast/transport/api-json';
 import { useResource } from '../api/resource.ts';
 import { caller, mayCluster } from '../api/rights.ts';
 import { filter, Filters, toQuery } from '../parts/filters.tsx';
@@ -28,13 +29,7 @@ type Counts = { readonly [name in keyof typeof COUNTS]: number };
 const NAMES = Object.keys(COUNTS) as readonly (keyof Counts)[];
 
 /** The response to `GET /v1/usage`. */
-interface Usage {
-  readonly tenant: string;
-  readonly from: string;
-  readonly to: string;
-  readonly total: Counts;
-  readonly days: readonly (Counts & { readonly day: string })[];
-}
+type Usage = Json.GetUsageResult;
 
 function format(counts: Counts, name: keyof Counts): string {
   return name.startsWith('bytes') ? bytes(counts[name]) : count(counts[name]);

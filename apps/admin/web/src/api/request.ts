@@ -1,3 +1,4 @@
+import type * as Json from '@holdfast/transport/api-json';
 import { toBase64url } from '../data/key-name.ts';
 import { isRefused, key } from './session.ts';
 
@@ -9,14 +10,7 @@ export interface Violation {
 }
 
 /** The used members of a problem document. */
-export interface Problem {
-  readonly title?: string;
-  readonly detail?: string;
-  readonly code?: string;
-  readonly outcome?: string;
-  readonly retryable?: boolean;
-  readonly violation?: Violation;
-}
+export type Problem = Partial<Omit<Json.Problem, 'code'>> & { readonly code?: string };
 
 /** A failed request, with the text of its problem document (RFC 9457). */
 export class RequestError extends Error {

@@ -1,20 +1,10 @@
+import type { BackupJson, ProvenJson } from '../../../src/backups/http/backup-schema.ts';
 import { type Resource, useResource } from '../api/resource.ts';
 import type { Job } from '../jobs/jobs.ts';
 import { bytes, dateTime, duration } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
 
-export interface Backup {
-  readonly id: string;
-  readonly created_at: string;
-  /** Of the cluster that has made it. */
-  readonly identity: string;
-  /** For an incremental backup: the one that it is based on. */
-  readonly base?: string;
-  readonly rows: number;
-  readonly bytes: number;
-  readonly stored_bytes: number;
-  readonly encrypted: boolean;
-}
+export type Backup = BackupJson;
 
 /** The response to `GET /v1/backups`. */
 export interface BackupList {
@@ -23,12 +13,7 @@ export interface BackupList {
   /** Manifests that cannot be read, and why. */
   readonly damaged?: readonly string[];
   /** The last successful restore drill. */
-  readonly last_proven?: {
-    readonly backup: string;
-    readonly proven_at: string;
-    readonly bytes: number;
-    readonly restore_seconds: number;
-  };
+  readonly last_proven?: ProvenJson;
 }
 
 export function isAboutBackups({ kind }: { readonly kind: string }): boolean {

@@ -1,3 +1,4 @@
+import type * as Json from '@holdfast/transport/api-json';
 import { keyspacePath } from '../api/action.ts';
 import { useResource } from '../api/resource.ts';
 import { may } from '../api/rights.ts';
@@ -20,17 +21,7 @@ const FAILURES = {
 } as const;
 
 /** A feed in the response to `GET /v1/keyspaces/{keyspace}/feeds`. */
-interface Feed {
-  readonly name: string;
-  readonly queue: string;
-  readonly owner?: { readonly id: string };
-  readonly prefix: string;
-  readonly where?: string;
-  readonly state: keyof typeof ICONS;
-  readonly failure?: keyof typeof FAILURES;
-  readonly lag_ms: number;
-  readonly events: number;
-}
+type Feed = Json.GetFeedResult;
 
 function feedPath(keyspace: string, name: string): string {
   return `${keyspacePath(keyspace)}/feeds/${encodeURIComponent(name)}`;

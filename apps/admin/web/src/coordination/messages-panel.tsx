@@ -1,6 +1,7 @@
 import type { MessageState } from '@holdfast/client';
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
+import type * as Json from '@holdfast/transport/api-json';
 import { type Action, keyspacePath } from '../api/action.ts';
 import { request } from '../api/request.ts';
 import { useResource } from '../api/resource.ts';
@@ -26,16 +27,9 @@ const STATES: Readonly<Record<MessageState, { readonly label: string; readonly n
 };
 const ALL_STATES = Object.keys(STATES) as readonly MessageState[];
 
-interface Message {
-  readonly id: string;
+interface Message extends Readonly<Json.ListMessagesResult['messages'][number]> {
   /** A JSON text. */
   readonly body: string;
-  readonly group?: string;
-  readonly attempts: number;
-  readonly max_attempts: number;
-  readonly enqueued_at_ms: number;
-  readonly due_at_ms?: number;
-  readonly error?: string;
 }
 
 interface MessagePage {

@@ -1,3 +1,4 @@
+import type * as Json from '@holdfast/transport/api-json';
 import { keyspacePath } from '../api/action.ts';
 import { readAll, useResource } from '../api/resource.ts';
 import { may } from '../api/rights.ts';
@@ -10,18 +11,7 @@ const POLL_MS = 10_000;
 /** The largest page of the route. */
 const PAGE_SCHEDULES = 100;
 
-interface Schedule {
-  readonly name: string;
-  readonly cron: string;
-  readonly time_zone: string;
-  readonly queue: string;
-  readonly owner?: { readonly id: string };
-  readonly paused: boolean;
-  readonly next_at_ms: number;
-  readonly last_at_ms?: number;
-  readonly skipped?: { readonly from_ms: number; readonly until_ms: number };
-  readonly failure?: string;
-}
+type Schedule = Json.GetQueueScheduleResult;
 
 /** The schedules of a keyspace that enqueue messages. Those of jobs have a view of their own. */
 export function SchedulesPanel({ keyspace }: { readonly keyspace: string }) {

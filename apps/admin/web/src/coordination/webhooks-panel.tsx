@@ -1,3 +1,4 @@
+import type * as Json from '@holdfast/transport/api-json';
 import { showSecret } from '../access/new-secrets.tsx';
 import { type Action, keyspacePath } from '../api/action.ts';
 import { useResource } from '../api/resource.ts';
@@ -10,18 +11,7 @@ import { Table } from '../parts/table.tsx';
 
 const FORMATS = { plain: 'Plain JSON', cloudevents: 'CloudEvents' } as const;
 
-interface Webhook {
-  readonly keyspace: string;
-  readonly queue: string;
-  readonly owner?: { readonly id: string };
-  readonly url: string;
-  readonly format: keyof typeof FORMATS;
-  readonly timeout_ms: number;
-  readonly concurrency: number;
-  readonly paused: boolean;
-  readonly overlap_ends_at_ms?: number;
-  readonly secret?: string;
-}
+type Webhook = Json.SetWebhookResult;
 
 function webhookPath(keyspace: string, queue: string): string {
   return `${keyspacePath(keyspace)}/webhooks/${encodeURIComponent(queue)}`;

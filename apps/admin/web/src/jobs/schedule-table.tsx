@@ -34,7 +34,7 @@ export function ScheduleTable({ schedules, empty }: ScheduleTableProps) {
           cell: ({ next_at, failure }) => (failure === undefined ? dateTime(next_at) : `Stopped: ${failure}`),
         },
         { title: 'Last run', cell: ({ last_at }) => ago(last_at) },
-        { title: 'Owner', kind: 'wrap', cell: ({ owner }) => owner.id },
+        { title: 'Owner', kind: 'wrap', cell: ({ owner }) => owner?.id },
         {
           title: 'Actions',
           kind: 'actions',

@@ -1,3 +1,4 @@
+import type * as Json from '@holdfast/transport/api-json';
 import { keyspacePath } from '../api/action.ts';
 import { readJson, useResource } from '../api/resource.ts';
 import { may } from '../api/rights.ts';
@@ -13,18 +14,7 @@ const POLL_MS = 1500;
 const FIELDS_MAX = 8;
 
 /** An index in the response to `GET /v1/keyspaces/{keyspace}/indexes`. */
-interface Index {
-  readonly name: string;
-  readonly fields: readonly { readonly path: string; readonly order: 'asc' | 'desc' }[];
-  readonly where?: string;
-  readonly unique: boolean;
-  readonly global: boolean;
-  readonly state: 'building' | 'ready' | 'dropping' | 'failed';
-  readonly reason?: string;
-  readonly rows: number;
-  readonly ranges: number;
-  readonly ranges_ready: number;
-}
+type Index = Json.Index;
 
 function indexPath(keyspace: string, name: string): string {
   return `${keyspacePath(keyspace)}/indexes/${encodeURIComponent(name)}`;

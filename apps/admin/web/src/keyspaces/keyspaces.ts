@@ -1,5 +1,5 @@
-import type { KeySchema } from '@holdfast/schema';
 import { effect, signal } from '@preact/signals';
+import type * as Json from '@holdfast/transport/api-json';
 import { describeError, request, RequestError } from '../api/request.ts';
 import { changes, readAll, type Resource, useResource } from '../api/resource.ts';
 import { caller } from '../api/rights.ts';
@@ -9,28 +9,10 @@ const POLL_MS = 10_000;
 const SIZE_POLL_MS = 30_000;
 
 /** A keyspace in the response to `GET /v1/keyspaces`. A limit of 0 stands for the default. */
-export interface Keyspace {
-  readonly name: string;
-  readonly id: number;
-  readonly state: 'active' | 'deleting';
-  readonly replication:
-    | 'raft'
-    | { readonly factor: number; readonly write: number; readonly read: number; readonly values: string };
-  readonly default_ttl_ms: number;
-  readonly key_bytes_max: number;
-  readonly value_bytes_max: number;
-  readonly retention_ms: number;
-  readonly quota_bytes?: number;
-  readonly full?: boolean;
-  /** Of a table of DynamoDB. */
-  readonly table?: { readonly key: KeySchema };
-}
+export type Keyspace = Json.Keyspace;
 
 /** An estimate of the rows of a keyspace, and of the bytes of their keys and values. */
-export interface Size {
-  readonly rows: number;
-  readonly bytes: number;
-}
+export type Size = NonNullable<Keyspace['size']>;
 
 /** Undefined until it is known, and for a caller who cannot read all keys. */
 export function useSize(name: string): Size | undefined {

@@ -1,5 +1,6 @@
+import type * as Json from '@holdfast/transport/api-json';
 import { keyspacePath } from '../api/action.ts';
-import { request, RequestError, type Violation } from '../api/request.ts';
+import { request, RequestError } from '../api/request.ts';
 import { type Resource, useResource } from '../api/resource.ts';
 import { may } from '../api/rights.ts';
 import { quantity } from '../parts/format.ts';
@@ -7,17 +8,10 @@ import { splitMembers } from '../parts/json-text.ts';
 import { isStrong } from './keyspaces.ts';
 
 /** The result of checking rows against a schema. */
-export interface CheckedRows {
-  readonly rows: number;
-  readonly invalid_rows: number;
-  readonly violations: readonly (Violation & { readonly key: string })[];
-}
+export type CheckedRows = Omit<Json.ViolationPage, 'next'>;
 
 /** The response to `GET /v1/keyspaces/{keyspace}/schema`. */
-export interface KeyspaceSchema extends CheckedRows {
-  readonly state: 'validating' | 'valid';
-  readonly enforced: boolean;
-  readonly complete: boolean;
+export interface KeyspaceSchema extends Json.KeyspaceSchema {
   /** The JSON Schema, with the digits of its numbers. */
   readonly text: string;
 }

@@ -1,4 +1,5 @@
 import type { PlanStep } from '@holdfast/client';
+import type * as Json from '@holdfast/transport/api-json';
 import { request } from '../api/request.ts';
 import { splitElements, splitMembers } from '../parts/json-text.ts';
 import { changesData, changesRows } from './plan-step.ts';
@@ -12,20 +13,12 @@ const EXPORT_ROWS_MAX = 100_000;
 const EXPORT_CHARS_MAX = 100_000_000;
 
 /** The response to `POST /v1/query`. */
-export interface ResultPage {
+export interface ResultPage extends Pick<Json.QueryResult, 'cursor' | 'warnings'> {
   /** The source text of each row. */
   readonly rows: readonly string[];
-  readonly cursor?: string;
   readonly plan?: PlanStep;
-  readonly warnings?: readonly string[];
-  readonly changes?: {
-    readonly changed: number;
-    readonly unknown: number;
-    readonly failed: number;
-    readonly atomic?: boolean;
-    readonly undercounted?: boolean;
-    readonly failures: readonly { readonly key: string; readonly code: string; readonly detail: string }[];
-  };
+  /** The sum of several pages has no `atomic`. */
+  readonly changes?: Omit<NonNullable<Json.QueryResult['changes']>, 'atomic'> & { readonly atomic?: boolean };
 }
 
 interface PageOptions {

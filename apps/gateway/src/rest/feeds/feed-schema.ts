@@ -67,7 +67,12 @@ export const feedSchema = z
       .describe(
         '`copying`: it enqueues the existing rows. `blocked`: its queue is full. `failed`: it has stopped until it is restarted.',
       ),
-    failure: z.enum(FEED_FAILURES).optional().describe('Why it has failed.'),
+    failure: z
+      .enum(FEED_FAILURES)
+      .optional()
+      .describe(
+        '`lag_exceeded`: it was more than `max_lag_ms` behind. `history_lost`: the nodes no longer have its next changes. `restored`: a restore has replaced the keyspace, or the backup lacks changes that the feed had not enqueued.',
+      ),
     start_revision: z.int().describe('Its events are the changes after this revision.'),
     revision: z.int().describe('All changes up to this revision have been enqueued.'),
     lag_ms: z.int().describe('The age of that revision. Without changes, it rises to 15 seconds.'),

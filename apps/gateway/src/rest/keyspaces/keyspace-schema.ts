@@ -1,5 +1,6 @@
 import { RETENTION_MS_MAX } from '@holdfast/catalog';
 import type { KeyspaceSettings } from '@holdfast/client';
+import { fromJsonForm } from '@holdfast/coordination';
 import {
   HoldfastError,
   KEY_BYTES_MAX,
@@ -162,19 +163,10 @@ type Settings = z.output<typeof keyspaceSettingsSchema>;
 
 /** Converts the given settings for the client. @throws HoldfastError HF_UNSUPPORTED. */
 export function toSettings(requested: Settings): KeyspaceSettings {
-  const { replication, default_ttl_ms: ttl, key_bytes_max: key, value_bytes_max: value } = requested;
-  const { retention_ms: retention, leader_zone: leaderZone, replication_factor: factor = 0 } = requested;
+  const { replicationFactor: factor = 0, ...settings } = fromJsonForm(requested);
   if (factor !== 0) {
     const detail = 'replication_factor must be 0; a leaderless keyspace has its factor in replication';
     throw new HoldfastError('HF_UNSUPPORTED', { detail });
   }
-  return {
-    ...(replication !== undefined && { replication }),
-    ...(ttl !== undefined && { defaultTtlMs: ttl }),
-    ...(key !== undefined && { keyBytesMax: key }),
-    ...(value !== undefined && { valueBytesMax: value }),
-    ...(retention !== undefined && { retentionMs: retention }),
-    ...(leaderZone !== undefined && { leaderZone }),
-    ...(requested.quota_bytes !== undefined && { quotaBytes: requested.quota_bytes }),
-  };
+  return settings;
 }

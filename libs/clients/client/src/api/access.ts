@@ -1,114 +1,42 @@
 import type { CallOptions } from '@holdfast/transport';
+import type * as Json from '@holdfast/transport/api-json';
 import type { AdminRoutes } from '../http/admin-routes.ts';
 
 /** A role in a keyspace (`*`: in all), for the keys with a prefix. */
 export interface Grant {
   readonly role: string;
   readonly keyspace: string;
-  readonly prefix?: string | undefined;
+  readonly prefix?: string;
 }
 
 /** Absent: no limit. */
-export interface ApiKeyLimits {
-  readonly requestsPerSecond?: number | undefined;
-  readonly bytesPerSecond?: number | undefined;
-  readonly watchers?: number | undefined;
-}
+export interface ApiKeyLimits extends NonNullable<NewApiKey['limits']> {}
 
-export interface NewApiKey {
-  /** Its usage is counted for this tenant. */
-  readonly tenant: string;
-  readonly name?: string | undefined;
+export interface NewApiKey extends Omit<Json.CreateApiKeyBody, 'grants'> {
   readonly grants: readonly Grant[];
-  readonly limits?: ApiKeyLimits | undefined;
-  /** Default: it does not expire. */
-  readonly expiresInSeconds?: number | undefined;
 }
 
 /** An API key without its secret, as in the HTTP API. Times are in ISO 8601. */
-export interface ApiKey {
-  readonly id: string;
-  /** The beginning of its secret. */
-  readonly prefix: string;
-  readonly name: string;
-  readonly tenant: string;
-  readonly state: 'active' | 'expired' | 'revoked';
-  readonly grants: readonly Grant[];
-  readonly limits: ApiKeyLimits;
-  readonly created_at: string;
-  /** The id of the principal that has created it. */
-  readonly created_by?: string;
-  /** Accurate to about a minute. Absent if it has not been used. */
-  readonly last_used_at?: string;
-  readonly expires_at?: string;
-  readonly revoked_at?: string;
-  readonly rotated_at?: string;
-  /** When the last of its earlier secrets expires. Absent if only the current one is valid. */
-  readonly overlap_ends_at?: string;
-}
+export interface ApiKey extends Json.ApiKey {}
 
 /** Something that an API key owns. The schedule of a job has no keyspace, and a webhook has the name of its queue. */
-export interface OwnedResource {
-  readonly keyspace?: string;
-  readonly name: string;
-}
+export interface OwnedResource extends Readonly<RevokedApiKey['schedules'][number]> {}
 
 /** Its schedules have stopped. Its feeds, streams of DynamoDB and webhooks continue. */
-export interface RevokedApiKey extends ApiKey {
-  readonly schedules: readonly OwnedResource[];
-  readonly feeds: readonly OwnedResource[];
-  readonly streams: readonly OwnedResource[];
-  readonly webhooks: readonly OwnedResource[];
-}
+export interface RevokedApiKey extends Json.RevokeApiKeyResult {}
 
 /** Days are in UTC, as `2026-11-01`, and both are included. */
-export interface UsageQuery {
-  /** Default: that of the token. Others are for administrators of the cluster. */
-  readonly tenant?: string | undefined;
-  readonly from?: string | undefined;
-  /** Default: today. */
-  readonly to?: string | undefined;
-}
+export interface UsageQuery extends Json.GetUsageQuery {}
 
 /** The usage of a tenant, as in the HTTP API. */
-export interface Usage {
-  readonly tenant: string;
-  readonly from: string;
-  readonly to: string;
-  /** Counts by their name. */
-  readonly total: Readonly<Record<string, number>>;
-  /** The same counts, and `day`. */
-  readonly days: readonly Readonly<Record<string, string | number>>[];
-}
+export interface Usage extends Json.GetUsageResult {}
 
-export interface NewDynamoDbCredential {
-  /** Distinguishes the credentials of one token. Default: empty. */
-  readonly name?: string | undefined;
-}
+export interface NewDynamoDbCredential extends Json.IssueDynamoDbCredentialBody {}
 
 /** A credential for the API of DynamoDB without its secret, as in the HTTP API. Times are in ISO 8601. */
-export interface DynamoDbCredential {
-  readonly access_key_id: string;
-  readonly name: string;
-  /** The id of the principal that has issued it, and as which it acts. */
-  readonly owner: string;
-  readonly tenant: string;
-  /** `ended`: the token that has issued it is no longer valid. `unreadable`: the gateway lacks its wrapping key. */
-  readonly state: 'active' | 'revoked' | 'ended' | 'unreadable';
-  readonly created_at: string;
-  /** Only if a JWT has issued it. */
-  readonly expires_at?: string;
-  readonly revoked_at?: string;
-}
+export interface DynamoDbCredential extends Json.DynamoDbCredential {}
 
-export interface RewrappedSecrets {
-  /** Of the active wrapping key, if the gateway has one. */
-  readonly key_id?: string;
-  /** The webhooks and credentials that this call has changed. */
-  readonly rewrapped: number;
-  /** Those whose wrapping key the gateway lacks. */
-  readonly unreadable: readonly string[];
-}
+export interface RewrappedSecrets extends Json.RewrapSecretsResult {}
 
 const KEYS = '/v1/api-keys';
 const CREDENTIALS = '/v1/dynamodb-credentials';
@@ -140,11 +68,11 @@ export class Access {
    */
   async rotateKey(
     id: string,
-    options: CallOptions & { readonly overlapSeconds?: number | undefined } = {},
+    options: CallOptions & Json.RotateApiKeyBody = {},
   ): Promise<ApiKey & { readonly key: string }> {
-    const { overlapSeconds, ...call } = options;
+    const { deadlineMs, signal, ...body } = options;
     const target = `${KEYS}/${encodeURIComponent(id)}/rotations`;
-    return await this.#routes.ask({ method: 'POST', target, body: { overlapSeconds } }, call);
+    return await this.#routes.ask({ method: 'POST', target, body }, { deadlineMs, signal });
   }
 
   /** Every gateway rejects the key within seconds, and its jobs and schedules stop. @throws HoldfastError `HF_NOT_FOUND` */
@@ -152,11 +80,11 @@ export class Access {
     return await this.#routes.ask({ method: 'DELETE', target: `${KEYS}/${encodeURIComponent(id)}` }, options);
   }
 
-  async usage({ tenant, from, to }: UsageQuery = {}, options: CallOptions = {}): Promise<Usage> {
-    const query = Object.entries({ tenant, from, to }).flatMap(([name, value]) =>
+  async usage(query: UsageQuery = {}, options: CallOptions = {}): Promise<Usage> {
+    const pairs = Object.entries({ ...query }).flatMap(([name, value]) =>
       value === undefined ? [] : [`${name}=${encodeURIComponent(value)}`],
     );
-    return await this.#routes.ask({ method: 'GET', target: `/v1/usage?${query.join('&')}` }, options);
+    return await this.#routes.ask({ method: 'GET', target: `/v1/usage?${pairs.join('&')}` }, options);
   }
 
   /** A credential with the rights of this client's token. The same token and name get the same one until it is revoked. */

@@ -13,7 +13,7 @@ import {
   execute,
 } from '@holdfast/transport';
 import { badRequest, Condition, HoldfastError, OpKind, type StepResult } from '@holdfast/wire';
-import { ATOMIC, ATOMIC_STEPS } from './arguments/data-signatures.ts';
+import { ATOMIC, ATOMIC_STEPS } from './arguments/generated/signatures.ts';
 import { checkMethods, rejectAwait } from './arguments/signature.ts';
 import { CoordinatedParts, toFence } from './coordination/coordinated-parts.ts';
 import type { MessageOptions, MessageStepOptions, Queue } from './coordination/queue.ts';

@@ -9,7 +9,7 @@ import {
   type CallOptions,
 } from '@holdfast/transport';
 import { badRequest, HoldfastError, isWrite } from '@holdfast/wire';
-import { BATCH } from './arguments/data-signatures.ts';
+import { BATCH } from './arguments/generated/signatures.ts';
 import { checkMethods, rejectAwait } from './arguments/signature.ts';
 import { BATCH_ENTRIES_MAX } from '../base/limits.ts';
 import { BatchError } from './batch-error.ts';

@@ -70,7 +70,7 @@ describe('a keyspace', () => {
       users.compareAndSet('a', { name: '4' }, { ifRevision: first.revision }),
     );
     expect(stale).toEqual({ swapped: false, revision: second.revision });
-    expect(await cluster.clock.failure(users.compareAndSet('a', { name: '5' }, {}))).toMatchObject({
+    expect(await cluster.clock.failure(users.compareAndSet('a', { name: '5' }, {} as never))).toMatchObject({
       code: 'HF_BAD_REQUEST',
     });
     await db.close();

@@ -25,7 +25,7 @@ import {
   OpKind,
   userKeyspace,
 } from '@holdfast/wire';
-import { CLIENT, STATEMENTS } from './arguments/client-signatures.ts';
+import { CLIENT, COORDINATION, STATEMENTS } from './arguments/generated/signatures.ts';
 import { checked, checkMethods } from './arguments/signature.ts';
 import { type Query, queryOver, toStatement } from './query/query.ts';
 import type { QueryOptions } from './options.ts';
@@ -33,7 +33,6 @@ import type { Statement } from './query/sql-template.ts';
 import { checkedValues } from '../base/refusal.ts';
 import { Batch } from './batch.ts';
 import { type Codec, json } from './codec.ts';
-import { COORDINATION } from './arguments/coordination-signatures.ts';
 import { Election } from './coordination/election.ts';
 import type { CodecOption } from './coordination/json-text.ts';
 import { grantLease, type Lease } from './coordination/lease.ts';
@@ -270,7 +269,8 @@ export class Client {
 
   /** Whether {@link rateLimit} would allow this request, and how many units are left. It takes nothing. */
   inspectRateLimit(
-    ...[name, { keyspace = 'default', deadlineMs, signal, ...rate }]: Parameters<Client['rateLimit']>
+    name: string,
+    { keyspace = 'default', deadlineMs, signal, ...rate }: Parameters<Client['rateLimit']>[1],
   ): Promise<RateLimitResult> {
     return this.#session.coordination.inspectRateLimit({ ...rate, keyspace, name }, { deadlineMs, signal });
   }
@@ -332,7 +332,9 @@ export class Client {
    *
    * @throws HoldfastError with its code and outcome, at the latest shortly after the deadline.
    */
-  execute(operation: DataOperation, signal?: AbortSignalLike): Promise<OpResult> {
+  execute(operation: DataOperation, signal?: AbortSignalLike): Promise<OpResult>;
+  // `DirectClient` passes operations of all kinds, and the checks are generated from this signature.
+  execute(operation: Operation, signal?: AbortSignalLike): Promise<OpResult> {
     return execute(this.#transport, capture(operation, checkedValues), asIs, signal);
   }
 

@@ -1,7 +1,9 @@
 import { copyBytes, decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
 import { hasBigintJson, parseExactJson, stringifyExactJson } from '@holdfast/json';
 import { HoldfastError } from '@holdfast/wire';
-import { boolean, byteArray, check, options, string } from './arguments/rules.ts';
+import { JSON_CODEC_CALL } from './arguments/generated/signatures.ts';
+import { byteArray, check, string } from './arguments/rules.ts';
+import { checkCall } from './arguments/signature.ts';
 
 /** Converts the values of a keyspace to bytes and back. */
 export interface Codec<T> {
@@ -51,9 +53,9 @@ export interface JsonOptions {
  *
  * @throws HoldfastError `HF_UNSUPPORTED` for `bigint` if the runtime does not support it.
  */
-export function json<T>(given: JsonOptions = {}): Codec<T> {
-  check('json(): options', given, jsonOptions);
-  const { bigint = false } = given;
+export function json<T>(options: JsonOptions = {}): Codec<T> {
+  checkCall('json', JSON_CODEC_CALL, [options]);
+  const { bigint = false } = options;
   if (bigint && !hasBigintJson) {
     throw new HoldfastError('HF_UNSUPPORTED', {
       detail: 'this runtime does not read and write bigint as JSON',
@@ -62,7 +64,6 @@ export function json<T>(given: JsonOptions = {}): Codec<T> {
   return (bigint ? BIGINT_JSON_CODEC : JSON_CODEC) as Codec<T>;
 }
 
-const jsonOptions = options<JsonOptions>({ bigint: boolean });
 const JSON_CODEC = jsonCodec(false);
 const BIGINT_JSON_CODEC = jsonCodec(true);
 

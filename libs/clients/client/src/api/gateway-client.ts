@@ -1,3 +1,4 @@
+import type { Cluster, Indexes, Keyspaces, Schemas } from '@holdfast/control';
 import { IdempotentWrites } from '../base/retry/idempotent-writes.ts';
 import { AdminRoutes } from '../http/admin-routes.ts';
 import { CoordinationRoutes } from '../http/coordination-routes.ts';
@@ -10,7 +11,7 @@ import { RestSchemas } from '../http/rest-schemas.ts';
 import { RestStatements } from '../http/rest-statements.ts';
 import { RestTransport } from '../http/rest-transport.ts';
 import { Access } from './access.ts';
-import { ACCESS, CLUSTER, INDEXES, KEYSPACES, SCHEMAS, WEBHOOKS } from './arguments/admin-signatures.ts';
+import { ACCESS, CLUSTER, INDEXES, KEYSPACES, SCHEMAS, WEBHOOKS } from './arguments/generated/signatures.ts';
 import { checked } from './arguments/signature.ts';
 import { Client } from './client.ts';
 import { Webhooks } from './webhooks.ts';
@@ -32,10 +33,10 @@ export class GatewayClient extends Client {
       // Proxies may repeat any write when its connection ends.
       transport: new IdempotentWrites(rest, random),
       random,
-      cluster: checked(new RestCluster(clock, adminRoutes), CLUSTER),
-      keyspaces: checked(new RestKeyspaces(adminRoutes), KEYSPACES),
-      indexes: checked(new RestIndexes(adminRoutes), INDEXES),
-      schemas: checked(new RestSchemas(adminRoutes), SCHEMAS),
+      cluster: checked<Cluster>(new RestCluster(clock, adminRoutes), CLUSTER),
+      keyspaces: checked<Keyspaces>(new RestKeyspaces(adminRoutes), KEYSPACES),
+      indexes: checked<Indexes>(new RestIndexes(adminRoutes), INDEXES),
+      schemas: checked<Schemas>(new RestSchemas(adminRoutes), SCHEMAS),
       statements: new RestStatements(rest, random),
       coordination: new RestCoordination(coordinationRoutes),
     });

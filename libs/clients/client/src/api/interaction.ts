@@ -20,7 +20,7 @@ import {
 } from '@holdfast/transport';
 import { badRequest, Condition, HoldfastError, OpKind, SEEN_ROWS_MAX, SeenRowsBuilder } from '@holdfast/wire';
 import { rejectGenerator } from './arguments/reject-generator.ts';
-import { TRANSACTION } from './arguments/data-signatures.ts';
+import { TRANSACTION } from './arguments/generated/signatures.ts';
 import { checkMethods } from './arguments/signature.ts';
 import { SLOW_ANSWER_MS, TRANSACTION_DEADLINES, TRANSACTION_RETRY_MS } from '../base/limits.ts';
 import { Attempt, type Read, type ReadInterval, readName } from './attempt.ts';

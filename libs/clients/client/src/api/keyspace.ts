@@ -1,7 +1,7 @@
 import { asError, assert, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
 import { type Transport, type Key, keyBytes, execute } from '@holdfast/transport';
 import { badRequest, type ElementChange, HoldfastError, keyBehind } from '@holdfast/wire';
-import { KEYSPACE } from './arguments/data-signatures.ts';
+import { KEYSPACE } from './arguments/generated/signatures.ts';
 import { check, rule } from './arguments/rules.ts';
 import { checkMethods } from './arguments/signature.ts';
 import { Atomic } from './atomic.ts';

@@ -68,6 +68,10 @@ export interface WriteCallOptions extends CallOptions {
 /** At least one bound is required. Only `prefix: ''` selects all keys, and `end` cannot be empty. */
 export interface DeleteRangeCallOptions
   extends Bounds, CallOptions, Pick<WriteCallOptions, 'consistency' | 'minRevision'> {
+  // Unlike the bounds of a read, these must not be undefined, which would widen the deletion.
+  readonly prefix?: Key;
+  readonly start?: Key;
+  readonly end?: Key;
   /** Most keys. Default: all. */
   readonly limit?: number | undefined;
 }
@@ -124,7 +128,7 @@ export type CompareOptions = SetOptions &
       }
     | {
         /** The key has no value. */
-        readonly ifAbsent: true;
+        readonly ifAbsent: boolean;
         readonly ifRevision?: never;
       }
   );

@@ -25,7 +25,11 @@ type MemberPatch<T> = unknown extends T
   : T extends readonly unknown[]
     ? T
     : T extends object
-      ? { readonly [Name in keyof T]?: MemberPatch<T[Name]> | (object extends Pick<T, Name> ? null : never) }
+      ? {
+          readonly [Name in keyof T]?:
+            | MemberPatch<T[Name]>
+            | (Record<string, never> extends Pick<T, Name> ? null : never);
+        }
       : Exclude<T, null>;
 
 /** A JSON Pointer (RFC 6901) whose first token is a member of `T`, such as `/address/city`. The empty one is the whole document. */

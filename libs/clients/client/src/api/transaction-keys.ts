@@ -9,7 +9,7 @@ import {
   type RequestedStep,
 } from '@holdfast/transport';
 import { badRequest, KEEP_TTL, keyBehind, OpKind } from '@holdfast/wire';
-import { TRANSACTION_KEYS } from './arguments/data-signatures.ts';
+import { TRANSACTION_KEYS } from './arguments/generated/signatures.ts';
 import { checkMethods } from './arguments/signature.ts';
 import { type Attempt, type ReadInterval, readName } from './attempt.ts';
 import { isEmptyInterval, toInterval } from './interval.ts';

@@ -18,10 +18,10 @@ it('gives both forms of a transaction the same steps, with the same parameters',
   type Interactive = keyof Transaction | keyof TransactionKeys<Visit>;
   expectTypeOf<Exclude<keyof Atomic<Visit>, Interactive>>().toEqualTypeOf<'check' | 'otherwise' | 'commit'>();
   expectTypeOf<Exclude<Interactive, keyof Atomic<Visit>>>().toEqualTypeOf<'scan' | 'query'>();
-  type Steps<Form extends Atomic<Visit> | TransactionKeys<Visit>> = {
-    [Name in keyof AtomicSteps<Visit>]: Parameters<Form[Name]>;
-  };
-  expectTypeOf<Steps<TransactionKeys<Visit>>>().toEqualTypeOf<Steps<Atomic<Visit>>>();
+  type Step = keyof AtomicSteps<Visit>;
+  expectTypeOf<{ [Name in Step]: Parameters<TransactionKeys<Visit>[Name]> }>().toEqualTypeOf<{
+    [Name in Step]: Parameters<Atomic<Visit>[Name]>;
+  }>();
 });
 
 it('lets a merge patch remove only optional members', () => {

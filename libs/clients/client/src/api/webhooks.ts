@@ -1,39 +1,13 @@
-import type { OwnerInfo } from '@holdfast/coordination';
 import type { CallOptions } from '@holdfast/transport';
+import type * as Api from '@holdfast/transport/api';
 import type { CoordinationRoutes } from '../http/coordination-routes.ts';
 import { namedPath, resourcePath } from '../http/rest-coordination.ts';
 
-export interface WebhookSettings {
-  /** Gets a POST request for each message. It must be on the allow-list of the gateways, by default HTTPS to a public address. */
-  readonly url: string;
-  /** `plain`, the default, sends the body of the message. `cloudevents` sends a structured CloudEvent with it in `data.body`. */
-  readonly format?: 'plain' | 'cloudevents' | undefined;
-  /** The time limit of one request in milliseconds, 100 to 60,000. Default 15,000. */
-  readonly timeoutMs?: number | undefined;
-  /** Requests that each gateway sends at the same time, 1 to 64. Default 4. */
-  readonly concurrency?: number | undefined;
-  /** Nothing is sent, and the messages wait in the queue. */
-  readonly paused?: boolean | undefined;
-}
+export interface WebhookSettings extends Api.SetWebhookBody {}
 
-export interface Webhook {
-  readonly keyspace: string;
-  readonly queue: string;
-  /** Who has set it last. */
-  readonly owner: OwnerInfo;
-  readonly url: string;
-  readonly format: 'plain' | 'cloudevents';
-  readonly timeoutMs: number;
-  readonly concurrency: number;
-  readonly paused: boolean;
-  /** When the last of the earlier secrets expires, in milliseconds since 1970. Absent if only the current one is valid. */
-  readonly overlapEndsAtMs?: number;
-}
+export interface Webhook extends Api.GetWebhookResult {}
 
-export interface RotateOptions extends CallOptions {
-  /** For at most so many milliseconds, requests are also signed with the earlier secrets. 0 revokes them. Default: a day. */
-  readonly overlapMs?: number | undefined;
-}
+export interface RotateOptions extends CallOptions, Api.RotateWebhookSecretBody {}
 
 /**
  * The URLs to which gateways push the messages of queues, signed according to Standard Webhooks. All methods are for administrators
@@ -81,10 +55,10 @@ export class Webhooks {
   async rotate(
     keyspace: string,
     queue: string,
-    { overlapMs, ...options }: RotateOptions = {},
+    { deadlineMs, signal, ...members }: RotateOptions = {},
   ): Promise<Webhook & { readonly secret: string }> {
     const path = `${toPath(keyspace, queue)}:rotate`;
-    return this.#routes.ask({ path, members: { overlapMs }, recognizesCopies: true }, options);
+    return this.#routes.ask({ path, members, recognizesCopies: true }, { deadlineMs, signal });
   }
 
   /** The queue keeps its messages. @throws HoldfastError `HF_NOT_FOUND` */

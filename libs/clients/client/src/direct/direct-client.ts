@@ -42,13 +42,15 @@ import type {
   Transport,
 } from '@holdfast/transport';
 import {
+  DIRECT_CLIENT,
   DIRECT_CLUSTER,
   DIRECT_INDEXES,
   DIRECT_KEYSPACES,
   DIRECT_SCHEMAS,
+  IN_ORDER,
   REPLICAS,
-} from '../api/arguments/admin-signatures.ts';
-import { DIRECT_CLIENT, IN_ORDER, SUBMIT } from '../api/arguments/client-signatures.ts';
+  SUBMIT,
+} from '../api/arguments/generated/signatures.ts';
 import { checkCall, checked, checkMethods } from '../api/arguments/signature.ts';
 import { json } from '../api/codec.ts';
 import { ContentTypes } from '../api/content-type.ts';
@@ -66,7 +68,7 @@ import { createPipeline } from './pipeline.ts';
  */
 export class DirectClient extends Client {
   static {
-    checkMethods<Pick<DirectClient, keyof typeof DIRECT_CLIENT>>(this.prototype, DIRECT_CLIENT);
+    checkMethods<Pick<DirectClient, 'parts' | 'inOrder'>>(this.prototype, DIRECT_CLIENT);
   }
 
   declare readonly cluster: DirectCluster;

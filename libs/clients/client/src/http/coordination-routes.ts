@@ -1,4 +1,10 @@
-import { fromJsonForm, JSON_TEXT_MEMBERS, toJsonForm, type WriteOptions } from '@holdfast/coordination';
+import {
+  fromJsonForm,
+  JSON_TEXT_MEMBERS,
+  toJsonForm,
+  toSnakeCase,
+  type WriteOptions,
+} from '@holdfast/coordination';
 import { EMPTY_BYTES, encodeUtf8, type Random, utf8 } from '@holdfast/io';
 import { StrictParser } from '@holdfast/json';
 import type { HttpAnswer, HttpRequest } from './http-exchange.ts';
@@ -95,8 +101,10 @@ function toRequest(
     const body = utf8(toJsonForm({ ...members, waitMs }));
     return { ...common, target: path, headers: { ...headers, 'content-type': 'application/json' }, body };
   }
-  const query = Object.entries({ ...members, wait_ms: waitMs }).flatMap(([name, value]) =>
-    value === undefined ? [] : `${name}=${percentEncoded(encodeUtf8(String(value)) ?? EMPTY_BYTES)}`,
+  const query = Object.entries({ ...members, waitMs }).flatMap(([name, value]) =>
+    value === undefined
+      ? []
+      : `${toSnakeCase(name)}=${percentEncoded(encodeUtf8(String(value)) ?? EMPTY_BYTES)}`,
   );
   return {
     ...common,

@@ -1,47 +1,10 @@
-import type { LeaderlessSettings } from '@holdfast/catalog';
 import type { KeyspaceInfo, ReplicaState } from '@holdfast/control';
-import type { NodeId, Revision } from '@holdfast/io';
+import type * as Json from '@holdfast/transport/api-json';
 
 /** A keyspace as a gateway describes it. */
-export interface KeyspaceJson {
-  readonly name: string;
-  readonly id: number;
-  readonly state: KeyspaceInfo['state'];
-  readonly replication:
-    | 'raft'
-    | (Omit<LeaderlessSettings, 'values'> & {
-        readonly values: LeaderlessSettings['values'] | 'latest';
-        readonly nodes: readonly NodeId[];
-      });
-  readonly replication_factor: number;
-  readonly default_ttl_ms: number;
-  readonly key_bytes_max: number;
-  readonly value_bytes_max: number;
-  readonly retention_ms: number;
-  readonly leader_zone?: string;
-  readonly quota_bytes?: number;
-  readonly full?: boolean;
-  readonly table?: KeyspaceInfo['table'];
-  readonly restores?: KeyspaceInfo['restores'];
-  readonly size?: KeyspaceInfo['size'];
-  readonly revision: Revision;
-}
+export type KeyspaceJson = Json.Keyspace;
 
-export interface ReplicaJson {
-  readonly node: NodeId;
-  readonly error?: string;
-  readonly complete?: boolean;
-  readonly keys?: number;
-  readonly settled_ms?: number;
-  readonly others?: readonly {
-    readonly node: NodeId;
-    readonly connected: boolean;
-    readonly owed_ms?: number;
-    readonly compared_ms?: number;
-    readonly comparison_took_ms?: number;
-    readonly differences?: number;
-  }[];
-}
+export type ReplicaJson = Json.GetKeyspaceReplicasResult['replicas'][number];
 
 /** A keyspace in the HTTP API, and in the `--json` output of the command line. */
 export function keyspaceJson(info: KeyspaceInfo): KeyspaceJson {

@@ -21,13 +21,6 @@ export function checkBody({ body }: NewMessage): void {
   checkJson('the body of a message', body, MESSAGE_BYTES_MAX);
 }
 
-/** Only the members that a gateway knows. */
-export function messageMembers(message: NewMessage): NewMessage {
-  const { body, delayMs, priority, group, deduplicationId, deduplicationMs, maxAttempts, backoffMs } =
-    message;
-  return { body, delayMs, priority, group, deduplicationId, deduplicationMs, maxAttempts, backoffMs };
-}
-
 export function fenceJson({ keyspace, name, isElection, token }: Fence): JsonObject {
   return { keyspace, name, is_election: isElection, token };
 }
@@ -37,11 +30,7 @@ export function coordinatedMembers(steps: CoordinatedSteps): string {
   const { fences, enqueue, acknowledge, cancel, reschedule } = steps;
   const members = toJsonForm({
     fences: fences?.map(fenceJson),
-    enqueue: enqueue?.map((message) => ({
-      keyspace: message.keyspace,
-      name: message.name,
-      ...messageMembers(message),
-    })),
+    enqueue,
     acknowledge: acknowledge?.map(({ keyspace, name, receipt }) => ({ keyspace, name, receipt })),
     cancel,
     reschedule,

@@ -26,9 +26,10 @@ import {
 import { fromBase64, utf8 } from '@holdfast/io';
 import type { Delivery, Fence, LockName, Named, NewMessage } from '@holdfast/transport';
 import { hasCode } from '@holdfast/wire';
+import type { GetLeaseResult } from '@holdfast/transport/api';
 import { passedByAllRanges } from '../base/retry/write-windows.ts';
 import type { CoordinationRoutes } from './coordination-routes.ts';
-import { checkBody, messageMembers } from './rest-coordinated.ts';
+import { checkBody } from './rest-coordinated.ts';
 import { keyspacePath, notOverHttp, percentEncoded } from './rest-request.ts';
 
 /** More of the description of a failure than a queue keeps, in characters. */
@@ -38,9 +39,6 @@ const RENEWAL = { repetition: 'safe', pool: 'renewals' } as const;
 
 type Result<Method extends keyof Coordination> = Awaited<ReturnType<Coordination[Method]>>;
 type Messages<M> = { readonly messages: readonly M[] };
-type ShownLease = Omit<LeaseInfo, 'keys'> & {
-  readonly keys: readonly { readonly keyspace: string; readonly keyBase64url: string }[];
-};
 
 /** Leases, locks, queues and rate limits through a gateway, which determines the tenant from the token. */
 export class RestCoordination implements Coordination {
@@ -61,7 +59,10 @@ export class RestCoordination implements Coordination {
   }
 
   async inspectLease(id: number, options: RequestOptions = {}): Promise<LeaseInfo> {
-    const lease = await this.#routes.ask<ShownLease>({ method: 'GET', path: `/v1/leases/${id}` }, options);
+    const lease = await this.#routes.ask<GetLeaseResult>(
+      { method: 'GET', path: `/v1/leases/${id}` },
+      options,
+    );
     return {
       ...lease,
       keys: lease.keys.map(({ keyspace, keyBase64url }) => ({ keyspace, key: fromBase64(keyBase64url) })),
@@ -74,14 +75,14 @@ export class RestCoordination implements Coordination {
   }
 
   async acquire(request: AcquireRequest, options: RequestOptions = {}): Promise<LockGrant> {
-    const { isElection, mode, permits, lease, ttlMs, waitMs, requestId, value } = request;
+    const { isElection, mode, waitMs, requestId, value } = request;
     if (value !== undefined) checkJson('the value', value, LOCK_VALUE_BYTES_MAX);
     const { result, retriedAfterMs } = await this.#routes.send<
       Partial<LockGrant> & { readonly token: number }
     >(
       {
         path: `${lockPath(request)}:${isElection === true ? 'campaign' : 'acquire'}`,
-        members: { mode: mode === 'exclusive' ? undefined : mode, permits, lease, ttlMs, requestId, value },
+        members: { ...toMembers(request), mode: mode === 'exclusive' ? undefined : mode },
         waitMs,
         ...(requestId !== undefined && { repetition: 'safe' }),
       },
@@ -106,16 +107,19 @@ export class RestCoordination implements Coordination {
     request: ReleaseRequest,
     options: WriteOptions = {},
   ): Promise<{ readonly released: boolean }> {
-    const { isElection, token, requestId } = request;
+    const { isElection, requestId } = request;
     const path = `${lockPath(request)}:${isElection === true ? 'resign' : 'release'}`;
     // The gateway refuses the key of a caller together with a request id.
     const repetition = requestId === undefined || options.idempotencyKey !== undefined ? 'recorded' : 'safe';
-    return this.#routes.ask({ path, members: { token, requestId }, repetition }, options);
+    return this.#routes.ask({ path, members: toMembers(request), repetition }, options);
   }
 
   async inspectLock(request: InspectLockRequest, options: RequestOptions = {}): Promise<LockState> {
-    const { known, waitMs } = request;
-    return this.#routes.ask({ method: 'GET', path: lockPath(request), members: { known }, waitMs }, options);
+    const { waitMs } = request;
+    return this.#routes.ask(
+      { method: 'GET', path: lockPath(request), members: toMembers(request), waitMs },
+      options,
+    );
   }
 
   async enqueue(
@@ -125,7 +129,7 @@ export class RestCoordination implements Coordination {
   ): Promise<readonly Enqueued[]> {
     const path = `${namedPath('queues', queue)}:enqueue`;
     for (const message of messages) checkBody(message);
-    const members = { messages: messages.map(messageMembers) };
+    const members = { messages };
     const result = await this.#routes.ask<Messages<Enqueued> & { readonly revision: number }>(
       {
         path,
@@ -141,10 +145,10 @@ export class RestCoordination implements Coordination {
   }
 
   async receive(request: ReceiveRequest, options: RequestOptions = {}): Promise<readonly ReceivedMessage[]> {
-    const { maxMessages, visibilityMs, waitMs } = request;
+    const { waitMs } = request;
     const route = {
       path: `${namedPath('queues', request)}:receive`,
-      members: { maxMessages, visibilityMs },
+      members: toMembers(request),
       waitMs,
     };
     const { result, retriedAfterMs } = await this.#routes.send<Messages<ReceivedMessage>>(route, options);
@@ -173,13 +177,9 @@ export class RestCoordination implements Coordination {
   }
 
   async retry(request: RetryRequest, options: RequestOptions = {}): Promise<{ readonly isDead: boolean }> {
-    const { receipt, delayMs, dead, keepsAttempt, error } = request;
     const members = {
-      receipt,
-      delayMs,
-      dead,
-      keepsAttempt,
-      error: error?.slice(0, ERROR_CHARS_SENT).toWellFormed(),
+      ...toMembers(request),
+      error: request.error?.slice(0, ERROR_CHARS_SENT).toWellFormed(),
     };
     return this.#routes.ask(
       { path: `${namedPath('queues', request)}:retry`, members, recognizesCopies: true },
@@ -191,14 +191,14 @@ export class RestCoordination implements Coordination {
     selection: DeadLetterSelection,
     options: RequestOptions = {},
   ): Promise<{ readonly ids: readonly string[] }> {
-    return this.#changeOnce(selection, 'redrive', { ids: selection.ids, limit: selection.limit }, options);
+    return this.#changeOnce(selection, 'redrive', toMembers(selection), options);
   }
 
   discard(
     selection: DeadLetterSelection,
     options: RequestOptions = {},
   ): Promise<{ readonly ids: readonly string[] }> {
-    return this.#changeOnce(selection, 'discard', { ids: selection.ids, limit: selection.limit }, options);
+    return this.#changeOnce(selection, 'discard', toMembers(selection), options);
   }
 
   async queueStats(queue: Named, options: RequestOptions = {}): Promise<QueueStats> {
@@ -206,27 +206,24 @@ export class RestCoordination implements Coordination {
   }
 
   async listMessages(
-    ...[{ state, cursor, limit, ...queue }, options = {}]: Parameters<Coordination['listMessages']>
+    ...[request, options = {}]: Parameters<Coordination['listMessages']>
   ): Promise<Result<'listMessages'>> {
     return this.#routes.ask(
-      { method: 'GET', path: `${namedPath('queues', queue)}:messages`, members: { state, cursor, limit } },
+      { method: 'GET', path: `${namedPath('queues', request)}:messages`, members: toMembers(request) },
       options,
     );
   }
 
   async listQueues(
-    ...[{ keyspace, prefix, after, limit }, options = {}]: Parameters<Coordination['listQueues']>
+    ...[{ keyspace, ...members }, options = {}]: Parameters<Coordination['listQueues']>
   ): Promise<Result<'listQueues'>> {
-    return this.#routes.ask(
-      { method: 'GET', path: resourcePath('queues', keyspace), members: { prefix, after, limit } },
-      options,
-    );
+    return this.#routes.ask({ method: 'GET', path: resourcePath('queues', keyspace), members }, options);
   }
 
   async cancelMessage(
     ...[message, options = {}]: Parameters<Coordination['cancelMessage']>
   ): Promise<Result<'cancelMessage'>> {
-    return this.#changeOnce(message, 'cancel', { id: message.id }, options);
+    return this.#changeOnce(message, 'cancel', toMembers(message), options);
   }
 
   async reschedule(
@@ -239,7 +236,7 @@ export class RestCoordination implements Coordination {
     ...[queue, message, options = {}]: Parameters<Coordination['replaceMessage']>
   ): Promise<Result<'replaceMessage'>> {
     checkBody(message);
-    return this.#changeOnce(queue, 'replace', { ...messageMembers(message) }, options);
+    return this.#changeOnce(queue, 'replace', { ...message }, options);
   }
 
   async purge(
@@ -327,22 +324,19 @@ export class RestCoordination implements Coordination {
   }
 
   async listSchedules(
-    ...[{ keyspace, prefix, after, limit }, options = {}]: Parameters<Coordination['listSchedules']>
+    ...[{ keyspace, ...members }, options = {}]: Parameters<Coordination['listSchedules']>
   ): Promise<Result<'listSchedules'>> {
-    return this.#routes.ask(
-      { method: 'GET', path: resourcePath('schedules', keyspace), members: { prefix, after, limit } },
-      options,
-    );
+    return this.#routes.ask({ method: 'GET', path: resourcePath('schedules', keyspace), members }, options);
   }
 
   async inspectRateLimit(
-    ...[{ limit, periodMs, burst, cost, ...name }, options = {}]: Parameters<Coordination['inspectRateLimit']>
+    ...[request, options = {}]: Parameters<Coordination['inspectRateLimit']>
   ): Promise<Result<'inspectRateLimit'>> {
     return this.#routes.ask(
       {
         method: 'GET',
-        path: namedPath('rate-limits', name),
-        members: { limit, period_ms: periodMs, burst, cost },
+        path: namedPath('rate-limits', request),
+        members: toMembers(request),
       },
       options,
     );
@@ -358,9 +352,8 @@ export class RestCoordination implements Coordination {
   }
 
   async take(request: RateLimitRequest, options: RequestOptions = {}): Promise<RateLimitResult> {
-    const { limit, periodMs, burst, cost } = request;
     const path = `${namedPath('rate-limits', request)}:take`;
-    return this.#routes.ask({ path, members: { limit, periodMs, burst, cost }, repetition: 'safe' }, options);
+    return this.#routes.ask({ path, members: toMembers(request), repetition: 'safe' }, options);
   }
 
   /** A change of a queue that reads before it writes, and is not retried. */
@@ -375,6 +368,16 @@ export class RestCoordination implements Coordination {
       options,
     );
   }
+}
+
+/** The members of a request that are not in its path. */
+function toMembers({
+  keyspace: _keyspace,
+  name: _name,
+  isElection: _isElection,
+  ...members
+}: LockName): Record<string, unknown> {
+  return members;
 }
 
 function lockPath(lock: LockName): string {

@@ -1,9 +1,8 @@
 import type { IndexFieldOption, IndexInfo, NewIndexOptions, VerifiedIndex, Indexes } from '@holdfast/control';
 import type { CallOptions } from '@holdfast/transport';
+import type { Index } from '@holdfast/transport/api-json';
+import { fromJsonForm, toJsonForm } from '@holdfast/coordination';
 import type { AdminRequest, AdminRoutes } from './admin-routes.ts';
-
-/** An index as a gateway describes it. */
-type Described = Omit<IndexInfo, 'rangesReady'> & { readonly ranges_ready: number };
 
 /** Indexes through a gateway: one request for each call. */
 export class RestIndexes implements Indexes {
@@ -17,27 +16,27 @@ export class RestIndexes implements Indexes {
     keyspace: string,
     name: string,
     fields: readonly IndexFieldOption[],
-    { unique, global, where, ...options }: NewIndexOptions = {},
+    { deadlineMs, signal, ...settings }: NewIndexOptions = {},
   ): Promise<IndexInfo> {
     const request = {
       method: 'PUT',
       target: buildPath(keyspace, name),
-      body: { fields, unique, global, where },
+      body: toJsonForm({ fields, ...settings }),
     } as const;
-    return toIndexInfo(await this.#routes.ask<Described>(request, options));
+    return fromJsonForm(await this.#routes.ask<Index>(request, { deadlineMs, signal }));
   }
 
   async list(keyspace: string, options: CallOptions = {}): Promise<readonly IndexInfo[]> {
-    const { indexes } = await this.#ask<{ readonly indexes: readonly Described[] }>(
+    const { indexes } = await this.#ask<{ readonly indexes: readonly Index[] }>(
       'GET',
       buildPath(keyspace),
       options,
     );
-    return indexes.map(toIndexInfo);
+    return indexes.map(fromJsonForm);
   }
 
   async describe(keyspace: string, name: string, options: CallOptions = {}): Promise<IndexInfo> {
-    return toIndexInfo(await this.#ask('GET', `${buildPath(keyspace, name)}?settings`, options));
+    return fromJsonForm<Index>(await this.#ask('GET', `${buildPath(keyspace, name)}?settings`, options));
   }
 
   async delete(keyspace: string, name: string, options: CallOptions = {}): Promise<void> {
@@ -45,14 +44,14 @@ export class RestIndexes implements Indexes {
   }
 
   async rebuild(keyspace: string, name: string, options: CallOptions = {}): Promise<IndexInfo> {
-    return toIndexInfo(await this.#ask('POST', `${buildPath(keyspace, name)}:rebuild`, options));
+    return fromJsonForm<Index>(await this.#ask('POST', `${buildPath(keyspace, name)}:rebuild`, options));
   }
 
   async verify(keyspace: string, name: string, options: CallOptions = {}): Promise<VerifiedIndex> {
     return await this.#ask<VerifiedIndex>('POST', `${buildPath(keyspace, name)}:verify`, options);
   }
 
-  #ask<T extends object = Described>(
+  #ask<T extends object = Index>(
     method: AdminRequest['method'],
     target: string,
     options: CallOptions,
@@ -64,8 +63,4 @@ export class RestIndexes implements Indexes {
 function buildPath(keyspace: string, name?: string): string {
   const indexes = `/v1/keyspaces/${encodeURIComponent(keyspace)}/indexes`;
   return name === undefined ? indexes : `${indexes}/${encodeURIComponent(name)}`;
-}
-
-function toIndexInfo({ ranges_ready: rangesReady, ...info }: Described): IndexInfo {
-  return { ...info, rangesReady };
 }

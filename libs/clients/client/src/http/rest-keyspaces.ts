@@ -12,6 +12,8 @@ import {
 } from '@holdfast/control';
 import type { CallOptions } from '@holdfast/transport';
 import { HoldfastError, keyspaceNotFound, LEADERLESS_REPLICAS_MAX } from '@holdfast/wire';
+import { fromJsonForm, toJsonForm } from '@holdfast/coordination';
+import { nodeId, type Revision } from '@holdfast/io';
 import type { AdminRoutes } from './admin-routes.ts';
 import { isErrorCode } from './rest-problem.ts';
 import { type KeyspaceJson, type ReplicaJson } from './keyspace-json.ts';
@@ -36,7 +38,7 @@ export class RestKeyspaces implements Keyspaces {
     options: CallOptions = {},
   ): Promise<KeyspaceInfo> {
     checkKeyspaceName(name);
-    const body = { name, ...settingsJson(settings) };
+    const body = toJsonForm({ name, ...checkSettings(settings) });
     return toKeyspaceInfo(
       await this.#routes.ask({ method: 'POST', target: PATH, body, steps: STEPS }, options),
     );
@@ -66,7 +68,7 @@ export class RestKeyspaces implements Keyspaces {
     const request = {
       method: 'PATCH',
       target: buildPath(name),
-      body: settingsJson(settings, LARGEST_FACTOR),
+      body: toJsonForm(checkSettings(settings, LARGEST_FACTOR)),
       steps: STEPS,
     } as const;
     return toKeyspaceInfo(await this.#routes.ask(request, options));
@@ -103,61 +105,38 @@ function buildPath(name: string): string {
  *
  * @param before the settings that stand in for omitted ones during the check
  */
-function settingsJson(settings: KeyspaceSettings, before: KeyspaceSettings = {}): object {
+function checkSettings(settings: KeyspaceSettings, before: KeyspaceSettings = {}): KeyspaceSettings {
   const { replication } = settings;
   checkedSettings(replication === undefined ? settings : changeSettings(before, settings));
-  return {
-    replication: typeof replication === 'object' ? leaderlessJson(replication) : replication,
-    default_ttl_ms: settings.defaultTtlMs,
-    key_bytes_max: settings.keyBytesMax,
-    value_bytes_max: settings.valueBytesMax,
-    retention_ms: settings.retentionMs,
-    leader_zone: settings.leaderZone,
-    quota_bytes: settings.quotaBytes,
-  };
-}
-
-/** Omits the replicas, which the settings of an existing keyspace have. */
-function leaderlessJson(options: Extract<KeyspaceSettings['replication'], object>): object {
-  const { mode, factor, write, read, values } = options;
-  return { mode, factor, write, read, values };
+  return settings;
 }
 
 function toKeyspaceInfo(json: KeyspaceJson): KeyspaceInfo {
+  const { full, replicationFactor: _, ...info } = fromJsonForm(json);
   return {
-    id: json.id,
-    name: json.name,
-    state: json.state,
+    ...info,
     replication: parseReplication(json),
-    defaultTtlMs: json.default_ttl_ms,
-    keyBytesMax: json.key_bytes_max,
-    valueBytesMax: json.value_bytes_max,
-    retentionMs: json.retention_ms,
-    ...(json.leader_zone !== undefined && { leaderZone: json.leader_zone }),
-    ...(json.quota_bytes !== undefined && { quotaBytes: json.quota_bytes }),
-    ...(json.full === true && { isFull: true }),
-    ...(json.table !== undefined && { table: json.table }),
-    ...(json.restores !== undefined && { restores: json.restores }),
-    ...(json.size !== undefined && { size: json.size }),
-    revision: json.revision,
+    revision: info.revision as Revision,
+    ...(full === true && { isFull: true }),
   };
 }
 
 function parseReplication({ replication }: KeyspaceJson): KeyspaceInfo['replication'] {
   if (replication === 'raft') return replication;
   const { mode, factor, write, read, values, nodes } = replication;
-  const replicas = nodes.map((node) => ({ node }));
+  const replicas = nodes.map((node) => ({ node: nodeId(node) }));
   return { mode, factor, write, read, ...(values !== 'latest' && { values }), replicas };
 }
 
 function toReplicaState({
-  node,
+  node: id,
   error,
   complete = false,
   keys = 0,
   settled_ms: settledMs,
   others = [],
 }: ReplicaJson): ReplicaState {
+  const node = nodeId(id);
   if (error !== undefined) {
     return {
       node,
@@ -168,7 +147,7 @@ function toReplicaState({
   const seen = others.map((other) => {
     const { compared_ms: agoMs, differences = 0, comparison_took_ms: tookMs = 0 } = other;
     const compared = agoMs === undefined ? undefined : { agoMs, differences, tookMs };
-    return { node: other.node, isConnected: other.connected, owedMs: other.owed_ms, compared };
+    return { node: nodeId(other.node), isConnected: other.connected, owedMs: other.owed_ms, compared };
   });
   return { node, report: { isComplete: complete, keys, settledMs, others: seen }, failure: undefined };
 }

@@ -9,7 +9,7 @@ import { DEADLINE_MS_DEFAULT } from '@holdfast/wire';
 import { type Codec, json } from '../api/codec.ts';
 import { checkCall, checkMethods } from '../api/arguments/signature.ts';
 import { targetOfEnvironment } from './environment.ts';
-import { CONNECT_SYNC, SYNC_CLIENT } from './platform-signatures.ts';
+import { CONNECT_SYNC, SYNC_CLIENT } from '../api/arguments/generated/signatures.ts';
 import { SyncKeyspace } from './sync/sync-keyspace.ts';
 import type { SyncConnectOptions } from './sync/sync-protocol.ts';
 import { SyncThread } from './sync/sync-thread.ts';

@@ -3,7 +3,7 @@ import { checkCall } from '../api/arguments/signature.ts';
 import type { Client } from '../api/client.ts';
 import type { ConnectOptions } from './connect-options.ts';
 import { targetOfEnvironment } from './environment.ts';
-import { CONNECT } from './platform-signatures.ts';
+import { CONNECT } from '../api/arguments/generated/signatures.ts';
 
 /** Checks the arguments of `connect`. Without a target, it completes them from the environment. @throws HoldfastError `HF_BAD_REQUEST` */
 export function resolveTarget(

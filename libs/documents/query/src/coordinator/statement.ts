@@ -60,13 +60,13 @@ export interface StatementRequest {
    *
    * @throws HoldfastError when the caller has no such right in the keyspace
    */
-  readonly permit?: (keyspace: string, kind: StatementKind) => GrantedRows;
+  readonly permit?: ((keyspace: string, kind: StatementKind) => GrantedRows) | undefined;
   /**
    * For `CREATE INDEX` and `DROP INDEX`, which are forbidden if only `permit` is given. Returns {@link GrantedRows.keyspace}.
    *
    * @throws HoldfastError when the caller is no administrator of the keyspace
    */
-  readonly permitAdmin?: (keyspace: string) => string | KeyspaceId;
+  readonly permitAdmin?: ((keyspace: string) => string | KeyspaceId) | undefined;
 }
 
 /** What a statement needs to know of its transaction. */

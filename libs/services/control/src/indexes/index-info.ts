@@ -14,6 +14,7 @@ import { COLUMNS, ALL_ELEMENTS } from '@holdfast/expression';
 import type { CallOptions } from '@holdfast/transport';
 import { HoldfastError, type IndexProgress } from '@holdfast/wire';
 import { type KeyspaceSchema, compileIndexCondition, toFieldTypes } from '@holdfast/query';
+import type * as Api from '@holdfast/transport/api';
 
 /**
  * A path into the documents as in statements, such as `address.city`, `tags[0]` or `items[*].sku`, or up to two of `LOWER`,
@@ -24,41 +25,10 @@ export type IndexFieldOption =
   | { readonly path: string; readonly order?: 'asc' | 'desc' | undefined };
 
 /** Options of a new index. */
-export interface NewIndexOptions extends CallOptions {
-  /** No two rows can have the same values. See the guide for null and arrays. Default: false. */
-  readonly unique?: boolean | undefined;
-  /**
-   * The entries are also sorted in ranges of their own, so that a query for few rows asks only the ranges of those rows. A write that
-   * changes the fields is then a transaction. Not together with `unique`. Default: false.
-   */
-  readonly global?: boolean | undefined;
-  /**
-   * Makes a partial index, of the rows that satisfy this condition in SQL: tests of single fields against constants, joined by
-   * `AND`, such as `status = 'open' AND deleted IS NULL`. At most 1,024 characters. Default: all rows.
-   */
-  readonly where?: string | undefined;
-}
+export interface NewIndexOptions extends CallOptions, Omit<Api.CreateIndexBody, 'fields'> {}
 
 /** An index and its state. */
-export interface IndexInfo {
-  readonly name: string;
-  readonly fields: readonly { readonly path: string; readonly order: 'asc' | 'desc' }[];
-  /** The condition of a partial index, as it was given. */
-  readonly where?: string | undefined;
-  /** No two rows have the same values. */
-  readonly unique: boolean;
-  /** See {@link NewIndexOptions.global}. */
-  readonly global: boolean;
-  /** `building`: writes maintain it, but queries do not use it yet. */
-  readonly state: 'building' | 'ready' | 'dropping' | 'failed';
-  /** Why its build failed. With the state `ready`: why its last rebuild failed; the previous index stayed in force. */
-  readonly reason?: string | undefined;
-  /** Of a ready index: an estimate of the rows that it has. Before that: the rows that its build has processed. */
-  readonly rows: number;
-  /** Number of ranges of the keyspace, and in how many of them the index is complete. */
-  readonly ranges: number;
-  readonly rangesReady: number;
-}
+export interface IndexInfo extends Api.Index {}
 
 export interface EnsuredIndex {
   readonly info: IndexInfo;
@@ -72,18 +42,7 @@ export interface EnsuredIndex {
 export const BUILDING = 'the build of the index has begun';
 
 /** The differences between an index and its rows. */
-export interface VerifiedIndex {
-  /** The last part of index and rows was read at this revision. */
-  readonly revision: number;
-  readonly rows: number;
-  readonly entries: number;
-  /**
-   * Keys of rows without an entry, also in the ranges of a global index, or in a unique index without the exclusive right to their values; and keys in wrong
-   * entries: at most 20 per range.
-   */
-  readonly missing: readonly string[];
-  readonly foreign: readonly string[];
-}
+export interface VerifiedIndex extends Api.VerifiedIndex {}
 
 /** A definition as it is stored: the fields with their directions, and the condition, as the caller has written them, and their meaning. */
 export type RecordedDefinition = Pick<IndexRecord, 'fields' | 'where' | 'compiled'>;

@@ -1,7 +1,6 @@
 import {
   isKeyspaceName,
   type KeyspaceRecord,
-  type KeyspaceValues,
   type LeaderlessSettings,
   RETENTION_MS_MAX,
   type StagingState,
@@ -19,55 +18,12 @@ import {
   VALUE_BYTES_MAX,
   ZONE_BYTES_MAX,
 } from '@holdfast/wire';
+import type * as Api from '@holdfast/transport/api';
 import type { KeyspaceRepair, ReplicaState } from './leaderless-replicas.ts';
 import type { DefinitionOptions } from '../cluster-records.ts';
 
-/** A leaderless keyspace: any replica accepts reads and writes, and the latest revision of a key counts. */
-interface LeaderlessOptions {
-  /** `async`, for asynchronous replication, is a synonym. Results always say `leaderless`. */
-  readonly mode: 'leaderless' | 'async';
-  /** Copies of each value, each on another node: 1 to LEADERLESS_REPLICAS_MAX. Default 3. */
-  readonly factor?: number | undefined;
-  /** Replicas that have a write on disk before it is acknowledged, unless the call names a level: 1 to `factor`. Default 1. */
-  readonly write?: number | undefined;
-  /** Replicas that a read compares, unless the call names a level: 1 to `factor`. Default 1. */
-  readonly read?: number | undefined;
-  /**
-   * `latest`, the default: the latest write of a key counts. `counter`: values are integers that only `increment` changes, and
-   * increments at all replicas add up. `set`: values are sets of strings that only `change` changes, and changes at all replicas
-   * merge. `concurrent`: a write replaces only what its caller has seen, and the key keeps values that were written at the same
-   * time.
-   */
-  readonly values?: KeyspaceValues | undefined;
-}
-
 /** Settings of a keyspace. */
-export interface KeyspaceSettings {
-  /** Default `raft`: strong. Otherwise a leaderless keyspace, which cannot become strong later. */
-  readonly replication?: 'raft' | LeaderlessOptions | undefined;
-  /** Default time to live of values in milliseconds, at most TTL_MS_MAX; 0 = no expiry, the default. */
-  readonly defaultTtlMs?: number | undefined;
-  /** Most bytes of a key that is written; 0 = KEY_BYTES_MAX, the default. */
-  readonly keyBytesMax?: number | undefined;
-  /** Most bytes of a value; 0 = VALUE_BYTES_MAX, the default. */
-  readonly valueBytesMax?: number | undefined;
-  /**
-   * How long old versions stay readable and watches can resume, in milliseconds, at most RETENTION_MS_MAX; 0 = the
-   * setting of the nodes (ten minutes), the default. On disk, a node keeps the versions of all keyspaces for the
-   * longest of these times.
-   */
-  readonly retentionMs?: number | undefined;
-  /**
-   * The zone whose nodes lead the ranges of a strong keyspace while they can, so that gateways there need one round trip to another zone
-   * for a write or a strong read. At most ZONE_BYTES_MAX bytes; empty = any zone, the default.
-   */
-  readonly leaderZone?: string | undefined;
-  /**
-   * The most bytes of its keys, values and queued messages; 0 = no limit, the default. The size is measured every five seconds. Beyond
-   * the quota, writes fail with `HF_KEYSPACE_FULL`, while reads, deletions and acknowledgements work.
-   */
-  readonly quotaBytes?: number | undefined;
-}
+export interface KeyspaceSettings extends Omit<Api.UpdateKeyspaceBody, 'replicationFactor'> {}
 
 /** A keyspace and its state. */
 export interface KeyspaceInfo extends Required<

@@ -1,6 +1,7 @@
 import type { KeyspaceId } from '@holdfast/io';
 import type { CallOptions } from '@holdfast/transport';
 import type { SchemaViolation } from '@holdfast/wire';
+import type * as Api from '@holdfast/transport/api';
 import type { DefinitionOptions } from '../cluster-records.ts';
 
 /** A JSON Schema of draft 2020-12, or its JSON text, in which numbers can have any precision. */
@@ -13,35 +14,17 @@ export interface RowViolation extends SchemaViolation {
 }
 
 /** The result of checking stored rows against a schema. */
-export interface CheckedRows {
-  /** The number of rows that were checked. */
-  readonly rows: number;
-  /** The number of those that violate the schema. */
-  readonly invalidRows: number;
-  /** The first violation of each of the first 100 invalid rows, in the order of their keys. */
-  readonly violations: readonly RowViolation[];
-}
+export interface CheckedRows extends Omit<ViolationPage, 'next'> {}
 
 /** The schema of a keyspace, with the result of its validation so far. */
-export interface SchemaInfo extends CheckedRows {
+export interface SchemaInfo extends Omit<Api.KeyspaceSchema, 'schema'> {
   readonly schema: object | boolean;
   /** The schema as JSON text, with the exact digits of its numbers. */
   readonly source: string;
-  /** `valid`: every row satisfies the schema. `validating`: rows from before it are still being checked, or some violate it. */
-  readonly state: 'validating' | 'valid';
-  /** Increases with every change of the schema. */
-  readonly version: number;
-  /** Every range refuses writes that violate it. False only during a change, or until an interrupted one is completed. */
-  readonly enforced: boolean;
-  /** All rows have been checked. */
-  readonly complete: boolean;
 }
 
 /** One page of a check. It lists all of its invalid rows. */
-export interface ViolationPage extends CheckedRows {
-  /** `after` for the next page; undefined: all rows have been checked. */
-  readonly next: string | undefined;
-}
+export interface ViolationPage extends Api.ViolationPage {}
 
 export interface CheckOptions extends CallOptions {
   /** For a dry run: the schema to check against. Default: that of the keyspace. */

@@ -4,10 +4,11 @@ from collections.abc import Sequence
 from datetime import date
 from typing import Any, Unpack
 
+from .._generated import responses
+from .._generated.results import RewrappedSecrets
 from .._options import CallOptions, Grant, given
 from .._protocol import Request, present, segment
-from .._results import ApiKey, DynamoDbCredential, RewrappedSecrets, Usage, from_json
-from .._shapes import API_KEY, DYNAMODB_CREDENTIAL, REWRAPPED, USAGE
+from .._results import ApiKey, DynamoDbCredential, Usage, from_json
 from .pagination import list_all
 from .transport import AsyncTransport
 
@@ -47,11 +48,13 @@ class AsyncAccess:
             tenant=tenant, grants=grants, name=name, expiresInSeconds=expires_in_seconds, limits=limits
         )
         request = Request("POST", _KEYS, "unrepeatable", given(options, CallOptions), body=body)
-        return _api_key((await self._transport.send(request, API_KEY)).json)
+        return _api_key((await self._transport.send(request, responses.GET_API_KEY)).json)
 
     async def list_keys(self, **options: Unpack[CallOptions]) -> list[ApiKey]:
         """All keys, including expired and revoked ones."""
-        keys = await list_all(self._transport, _KEYS, "keys", API_KEY, given(options, CallOptions))
+        keys = await list_all(
+            self._transport, _KEYS, "keys", responses.GET_API_KEY, given(options, CallOptions)
+        )
         return [_api_key(key) for key in keys]
 
     async def rotate_key(
@@ -60,12 +63,12 @@ class AsyncAccess:
         """Gives a key a new secret. The earlier ones stay valid for the overlap, by default a day."""
         path, body = f"{_KEYS}/{segment(id)}/rotations", present(overlapSeconds=overlap_seconds)
         request = Request("POST", path, "unrepeatable", given(options, CallOptions), body=body)
-        return _api_key((await self._transport.send(request, API_KEY)).json)
+        return _api_key((await self._transport.send(request, responses.GET_API_KEY)).json)
 
     async def revoke_key(self, id: str, **options: Unpack[CallOptions]) -> ApiKey:
         """Every gateway rejects the key within seconds. Raises `HF_NOT_FOUND` for an unknown id."""
         request = Request("DELETE", f"{_KEYS}/{segment(id)}", "repeatable", given(options, CallOptions))
-        return _api_key((await self._transport.send(request, API_KEY)).json)
+        return _api_key((await self._transport.send(request, responses.GET_API_KEY)).json)
 
     async def usage(
         self,
@@ -78,7 +81,7 @@ class AsyncAccess:
         """The usage of a tenant, by default that of the token. Days are in UTC, and both are included."""
         query = present(**{"tenant": tenant, "from": from_day, "to": to_day})
         request = Request("GET", "/v1/usage", "read", given(options, CallOptions), query)
-        usage = (await self._transport.send(request, USAGE)).json
+        usage = (await self._transport.send(request, responses.GET_USAGE)).json
         days = date.fromisoformat(usage["from"]), date.fromisoformat(usage["to"])
         return Usage(usage["tenant"], *days, usage["total"], usage["days"])
 
@@ -89,12 +92,19 @@ class AsyncAccess:
         request = Request(
             "POST", _CREDENTIALS, "repeatable", given(options, CallOptions), body=present(name=name)
         )
-        return from_json(DynamoDbCredential, (await self._transport.send(request, DYNAMODB_CREDENTIAL)).json)
+        return from_json(
+            DynamoDbCredential,
+            (await self._transport.send(request, responses.REVOKE_DYNAMO_DB_CREDENTIAL)).json,
+        )
 
     async def list_dynamodb_credentials(self, **options: Unpack[CallOptions]) -> list[DynamoDbCredential]:
         """Those of this client's token, or all for an administrator of the cluster."""
         found = await list_all(
-            self._transport, _CREDENTIALS, "credentials", DYNAMODB_CREDENTIAL, given(options, CallOptions)
+            self._transport,
+            _CREDENTIALS,
+            "credentials",
+            responses.REVOKE_DYNAMO_DB_CREDENTIAL,
+            given(options, CallOptions),
         )
         return [from_json(DynamoDbCredential, each) for each in found]
 
@@ -103,9 +113,14 @@ class AsyncAccess:
         request = Request(
             "DELETE", f"{_CREDENTIALS}/{segment(id)}", "repeatable", given(options, CallOptions)
         )
-        return from_json(DynamoDbCredential, (await self._transport.send(request, DYNAMODB_CREDENTIAL)).json)
+        return from_json(
+            DynamoDbCredential,
+            (await self._transport.send(request, responses.REVOKE_DYNAMO_DB_CREDENTIAL)).json,
+        )
 
     async def rewrap_secrets(self, **options: Unpack[CallOptions]) -> RewrappedSecrets:
         """Encrypts all stored secrets with the active wrapping key, so that the others can be retired."""
         request = Request("POST", "/v1/secrets/rewrap", "repeatable", given(options, CallOptions))
-        return from_json(RewrappedSecrets, (await self._transport.send(request, REWRAPPED)).json)
+        return from_json(
+            RewrappedSecrets, (await self._transport.send(request, responses.REWRAP_SECRETS)).json
+        )

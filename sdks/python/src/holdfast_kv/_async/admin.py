@@ -3,11 +3,12 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, Unpack
 
-from .. import _shapes as shapes
 from .._errors import HoldfastError
+from .._generated import responses
+from .._generated.results import KeyspaceInfo, Repaired, Replica, VerifiedIndex
 from .._options import CallOptions, DefinitionOptions, KeyspaceSettings, given
 from .._protocol import Request, present, resource_path, with_fence
-from .._results import IndexInfo, KeyspaceInfo, Repaired, Replica, VerifiedIndex, from_json
+from .._results import IndexInfo, from_json
 from .._retries import now_ms
 from .pagination import list_all
 from .transport import AsyncTransport
@@ -33,7 +34,7 @@ class AsyncKeyspaces:
         body = {"name": name} | _settings(options)
         request = Request("POST", "/v1/keyspaces", "repeatable", options, body=body, recognizes_copies=True)
         return from_json(
-            KeyspaceInfo, (await self._transport.send(with_fence(request), shapes.KEYSPACE)).json
+            KeyspaceInfo, (await self._transport.send(with_fence(request), responses.GET_KEYSPACE)).json
         )
 
     async def describe(
@@ -44,7 +45,7 @@ class AsyncKeyspaces:
         checked = given(options, CallOptions)
         request = Request("GET", resource_path(name), "read", checked, query, steps=2 if sizes else 1)
         try:
-            return from_json(KeyspaceInfo, (await self._transport.send(request, shapes.KEYSPACE)).json)
+            return from_json(KeyspaceInfo, (await self._transport.send(request, responses.GET_KEYSPACE)).json)
         except HoldfastError as error:
             if error.code == "HF_KEYSPACE_NOT_FOUND":
                 return None
@@ -53,7 +54,9 @@ class AsyncKeyspaces:
     async def list(self, *, sizes: bool = False, **options: Unpack[CallOptions]) -> Sequence[KeyspaceInfo]:
         """The keyspaces that the caller can see. `sizes` adds the `size` of each."""
         checked = given(options, CallOptions)
-        found = await list_all(self._transport, "/v1/keyspaces", "keyspaces", shapes.KEYSPACE, checked, sizes)
+        found = await list_all(
+            self._transport, "/v1/keyspaces", "keyspaces", responses.GET_KEYSPACE, checked, sizes
+        )
         return [from_json(KeyspaceInfo, keyspace) for keyspace in found]
 
     async def update(self, name: str, **settings: Unpack[KeyspaceSettings]) -> KeyspaceInfo:
@@ -63,7 +66,7 @@ class AsyncKeyspaces:
         request = Request("PATCH", resource_path(name), "unrepeatable", options, body=body, steps=2)
         request.recognizes_copies = True
         return from_json(
-            KeyspaceInfo, (await self._transport.send(with_fence(request), shapes.KEYSPACE)).json
+            KeyspaceInfo, (await self._transport.send(with_fence(request), responses.GET_KEYSPACE)).json
         )
 
     async def replicas(self, name: str, **options: Unpack[CallOptions]) -> Sequence[Replica]:
@@ -71,20 +74,20 @@ class AsyncKeyspaces:
         request = Request(
             "GET", resource_path(name, "replicas"), "read", given(options, CallOptions), steps=2
         )
-        replicas = (await self._transport.send(request, shapes.REPLICAS)).json["replicas"]
+        replicas = (await self._transport.send(request, responses.GET_KEYSPACE_REPLICAS)).json["replicas"]
         return [from_json(Replica, replica) for replica in replicas]
 
     async def repair(self, name: str, **options: Unpack[CallOptions]) -> Repaired:
         """Has the replicas of a leaderless keyspace compare their keys now."""
         path, checked = resource_path(name, "repair"), given(options, CallOptions)
         request = Request("POST", path, "repeatable", checked, steps=_REPAIR_STEPS)
-        return from_json(Repaired, (await self._transport.send(request, shapes.REPAIRED)).json)
+        return from_json(Repaired, (await self._transport.send(request, responses.REPAIR_KEYSPACE)).json)
 
     async def delete(self, name: str, **options: Unpack[DefinitionOptions]) -> None:
         """Deletes a keyspace with its keys, indexes, locks and queues."""
         path, checked = resource_path(name), given(options, DefinitionOptions)
         request = Request("DELETE", path, "unrepeatable", checked, {"confirm": name}, recognizes_copies=True)
-        await self._transport.send(with_fence(request), shapes.KEYSPACE)
+        await self._transport.send(with_fence(request), responses.GET_KEYSPACE)
 
 
 def _definition(index: IndexInfo) -> object:
@@ -121,13 +124,13 @@ class AsyncIndexes:
         request = Request(
             "PUT", path, "repeatable", given(options, CallOptions), body=body, recognizes_copies=True
         )
-        return _index_info((await self._transport.send(request, shapes.INDEX)).json)
+        return _index_info((await self._transport.send(request, responses.GET_INDEX)).json)
 
     async def describe(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> IndexInfo:
         """Raises `HF_INDEX_NOT_FOUND` if there is no such index."""
         path = resource_path(keyspace, "indexes", name)
         request = Request("GET", path, "read", given(options, CallOptions), {"settings": True})
-        return _index_info((await self._transport.send(request, shapes.INDEX)).json)
+        return _index_info((await self._transport.send(request, responses.GET_INDEX)).json)
 
     async def wait_until_ready(self, keyspace: str, name: str, *, wait_ms: int = 60_000) -> IndexInfo:
         """Waits for the build. Raises `HF_INDEX_INVALID` if it fails, and `HF_TIMEOUT` after `wait_ms`.
@@ -153,20 +156,20 @@ class AsyncIndexes:
         request = Request("GET", resource_path(keyspace, "indexes"), "read", given(options, CallOptions))
         return [
             _index_info(index)
-            for index in (await self._transport.send(request, shapes.INDEXES)).json["indexes"]
+            for index in (await self._transport.send(request, responses.LIST_INDEXES)).json["indexes"]
         ]
 
     async def rebuild(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> IndexInfo:
         """Builds an index again from the rows, in the background."""
         path = f"{resource_path(keyspace, 'indexes', name)}:rebuild"
         request = Request("POST", path, "unrepeatable", given(options, CallOptions), recognizes_copies=True)
-        return _index_info((await self._transport.send(request, shapes.INDEX)).json)
+        return _index_info((await self._transport.send(request, responses.GET_INDEX)).json)
 
     async def verify(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> VerifiedIndex:
         """Compares an index with the rows at one revision."""
         path = f"{resource_path(keyspace, 'indexes', name)}:verify"
         request = Request("POST", path, "read", given(options, CallOptions))
-        return from_json(VerifiedIndex, (await self._transport.send(request, shapes.VERIFIED)).json)
+        return from_json(VerifiedIndex, (await self._transport.send(request, responses.VERIFY_INDEX)).json)
 
     async def delete(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> None:
         path = resource_path(keyspace, "indexes", name)
@@ -179,5 +182,5 @@ class AsyncIndexes:
                 {"confirm": name},
                 recognizes_copies=True,
             ),
-            shapes.INDEX,
+            responses.GET_INDEX,
         )

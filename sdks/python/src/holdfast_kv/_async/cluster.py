@@ -5,6 +5,7 @@ from typing import Any, Unpack
 
 from .. import _shapes as shapes
 from .._errors import HoldfastError
+from .._generated import responses
 from .._options import CallOptions, Key, given
 from .._protocol import Request, encode_key, parse_key, present
 from .._results import ClusterMember, ClusterRange, ClusterStatus, PlacementDecision, from_json
@@ -33,7 +34,7 @@ class AsyncCluster:
     async def status(self, **options: Unpack[CallOptions]) -> ClusterStatus:
         """The members, and the leader of each range."""
         request = Request("GET", _PATH, "read", given(options, CallOptions), steps=_STEPS)
-        status = (await self._transport.send(request, shapes.CLUSTER)).json
+        status = (await self._transport.send(request, responses.GET_CLUSTER)).json
         return ClusterStatus(
             [from_json(ClusterMember, {"drained": False} | member) for member in status["members"]],
             {each["id"]: each["leader"] for each in status["ranges"]},
@@ -48,7 +49,7 @@ class AsyncCluster:
     async def fetch_ranges(self, **options: Unpack[CallOptions]) -> list[ClusterRange]:
         """All ranges in the order of their keys."""
         checked = given(options, CallOptions)
-        ranges = await list_all(self._transport, f"{_PATH}/ranges", "ranges", shapes.RANGE, checked)
+        ranges = await list_all(self._transport, f"{_PATH}/ranges", "ranges", responses.GET_RANGE, checked)
         return [
             from_json(ClusterRange, each | {at: _bound(each[at]) for at in ("start", "end") if at in each})
             for each in ranges
@@ -59,7 +60,7 @@ class AsyncCluster:
         request = Request(
             "GET", f"{_PATH}/ranges/{range:d}", "read", given(options, CallOptions), steps=_STEPS
         )
-        decision = (await self._transport.send(request, shapes.RANGE)).json.get("decision")
+        decision = (await self._transport.send(request, responses.GET_RANGE)).json.get("decision")
         return None if decision is None else from_json(PlacementDecision, decision)
 
     async def split(self, keyspace: str, key: Key, **options: Unpack[CallOptions]) -> None:
@@ -119,4 +120,6 @@ class AsyncCluster:
         request = Request(method, f"{_PATH}/{path}", "unrepeatable", given(options, CallOptions), body=body)
         request.steps, request.recognizes_copies = _STEPS, True
         request.expects_no_content = path.startswith("ranges/")
-        await self._transport.send(request, shapes.EMPTY if request.expects_no_content else shapes.CLUSTER)
+        await self._transport.send(
+            request, shapes.EMPTY if request.expects_no_content else responses.GET_CLUSTER
+        )

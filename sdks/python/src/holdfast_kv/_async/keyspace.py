@@ -8,6 +8,7 @@ from typing import Any, Generic, NamedTuple, NoReturn, TypeVar, Unpack, overload
 from .. import _shapes as shapes
 from .._codecs import Codec, encode_json, encode_value, to_codec
 from .._errors import HoldfastError, bad_request
+from .._generated import responses
 from .._options import (
     Bounds,
     ChangeOptions,
@@ -195,7 +196,7 @@ class AsyncKeyspace(Generic[T]):
             request = Request("DELETE", resource_path(self.name, "keys"), "recorded", checked, query)
             request.sends_repeated_since = request.has_write_window = True
             try:
-                page = (await self._transport.send(with_read_options(request), shapes.DELETED)).json
+                page = (await self._transport.send(with_read_options(request), responses.DELETE_KEYS)).json
             except HoldfastError as error:
                 if not deleted:
                     raise

@@ -6,6 +6,7 @@ from typing import Any, Self, Unpack
 
 from .. import _shapes as shapes
 from .._errors import HoldfastError, bad_request
+from .._generated import responses
 from .._options import CallOptions, given
 from .._protocol import Request, Response, parse_key, positive
 from .._results import LeasedKey, LeasedLock, LeaseInfo
@@ -33,7 +34,7 @@ class AsyncLease:
     async def inspect(self, **options: Unpack[CallOptions]) -> LeaseInfo:
         """Lists its keys and locks. Raises `HF_LEASE_NOT_FOUND` if it has ended."""
         request = Request("GET", self._path, "read", given(options, CallOptions))
-        info = (await self._transport.send(request, shapes.LEASE_INFO)).json
+        info = (await self._transport.send(request, responses.GET_LEASE)).json
         keys = [LeasedKey(key["keyspace"], parse_key(key)) for key in info["keys"]]
         locks = [
             LeasedLock(one["keyspace"], one["name"], one.get("is_election", False)) for one in info["locks"]
@@ -66,7 +67,7 @@ class AsyncLease:
     async def _renew(self, deadline_ms: int) -> Response:
         request = Request("POST", f"{self._path}:renew", "repeatable", {"deadline_ms": deadline_ms}, body={})
         request.pool = "renewals"
-        return await self._transport.send(request, shapes.LEASE)
+        return await self._transport.send(request, responses.GRANT_LEASE)
 
 
 async def _revoke(transport: AsyncTransport, id: int, options: dict[str, Any]) -> None:
@@ -81,6 +82,6 @@ async def _revoke(transport: AsyncTransport, id: int, options: dict[str, Any]) -
 async def grant(transport: AsyncTransport, ttl_ms: int, options: dict[str, Any]) -> AsyncLease:
     request = Request("POST", "/v1/leases", "recorded", options, body={"ttl_ms": positive("ttl_ms", ttl_ms)})
     # A lease that nobody learns of holds nothing, so a cancelled request needs no revocation.
-    response = await transport.send(request, shapes.LEASE)
+    response = await transport.send(request, responses.GRANT_LEASE)
     # A retry can return the grant of the first attempt.
     return AsyncLease(transport, response.json["id"], ttl_ms, response.began_ms)

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Self, Unpack
 
-from .. import _shapes as shapes
 from .._asyncio_runtime import spawn
 from .._errors import HoldfastError, bad_request
+from .._generated import responses
 from .._options import CallOptions, given
 from .._protocol import Request, Response, present, resource_path
 from .._retries import backoff_ms
@@ -96,13 +96,15 @@ class AsyncLock:
         options, body = {"deadline_ms": deadline_ms}, {"token": self.token}
         request = Request("POST", f"{self._name.path}:renew", "repeatable", options, body=body)
         request.pool = "renewals"
-        return await self._transport.send(request, shapes.RENEWED)
+        return await self._transport.send(request, responses.ACQUIRE_LOCK)
 
     async def _check(self, lease: AsyncLease) -> None:
         """The renewals of a lease do not show that someone else has released one of its locks."""
         while not await self.lost.wait(wait_ms=lease.ttl_ms / 3):
             try:
-                state = await self._transport.send(Request("GET", self._name.path, "read"), shapes.LOCK)
+                state = await self._transport.send(
+                    Request("GET", self._name.path, "read"), responses.GET_LOCK
+                )
                 if all(holder["token"] != self.token for holder in state.json["holders"]):
                     raise HoldfastError("HF_LOCK_NOT_HELD", "someone else has released the lock")
             except HoldfastError as error:
@@ -124,7 +126,7 @@ async def _release(
         request = Request("POST", path, "repeatable", options, body=body, pool="releases")
         if "token" in body:
             request.kind = "recorded"
-        await transport.send(request, shapes.RELEASED)
+        await transport.send(request, responses.RELEASE_LOCK)
 
     async def persist(lost: AsyncLossSignal) -> None:
         failures = 0
@@ -191,7 +193,9 @@ async def acquire(
                 request.wait_ms = poll_ms
                 was_queued, may_be_queued = may_be_queued, True
                 try:
-                    shape = shapes.RENEWED if lease else shapes.GRANT
+                    shape = (
+                        responses.ACQUIRE_LOCK if lease else responses.ACQUIRE_LOCK | {"valid_for_ms": int}
+                    )
                     return to_lock(await transport.claim(request, shape, withdraw))
                 except HoldfastError as error:
                     is_over = error.code == "HF_LOCK_NOT_HELD"

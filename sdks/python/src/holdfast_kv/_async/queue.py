@@ -12,18 +12,13 @@ from .. import _shapes as shapes
 from .._asyncio_runtime import Flag, Returns, checked, outside_cancel_scopes, spawn
 from .._codecs import from_model, to_model
 from .._errors import HoldfastError, bad_request
-from .._options import (
-    CallOptions,
-    EnqueueOptions,
-    MessageOptions,
-    MessageState,
-    NewMessage,
-    ReplaceOptions,
-    given,
-)
+from .._generated import responses
+from .._generated.options import MessageOptions
+from .._generated.results import Enqueued, QueueStats, Replaced
+from .._options import CallOptions, EnqueueOptions, MessageState, NewMessage, ReplaceOptions, given
 from .._process import current_process
 from .._protocol import Request, Response, positive, present, resource_path
-from .._results import Enqueued, QueueStats, Replaced, StoredMessage, from_json
+from .._results import StoredMessage, from_json
 from .._retries import backoff_ms, now_ms
 from .connections import AsyncSlots
 from .pagination import AsyncRows
@@ -70,7 +65,9 @@ class AsyncQueue(Generic[T]):
             return []
         request = Request("POST", f"{self._path}:enqueue", "recorded", checked, body={"messages": members})
         request.sends_repeated_since = True
-        response = await self._transport.send(request, {"messages": (shapes.ENQUEUED,) * len(members)})
+        response = await self._transport.send(
+            request, {"messages": (responses.ENQUEUE_MESSAGES["messages"][0],) * len(members)}
+        )
         return [from_json(Enqueued, each) for each in response.json["messages"]]
 
     async def replace(self, body: T, **options: Unpack[ReplaceOptions]) -> Replaced:
@@ -83,7 +80,7 @@ class AsyncQueue(Generic[T]):
         members["body"] = from_model(self._model, body)
         request = Request("POST", f"{self._path}:replace", "unrepeatable", settings, body=members)
         request.recognizes_copies = True
-        return from_json(Replaced, (await self._transport.send(request, shapes.REPLACED)).json)
+        return from_json(Replaced, (await self._transport.send(request, responses.REPLACE_MESSAGE)).json)
 
     async def receive(
         self,
@@ -122,7 +119,7 @@ class AsyncQueue(Generic[T]):
             "POST", f"{self._path}:receive", "unrepeatable", options, body=body, wait_ms=wait_ms
         )
         request.keeps_digits = self._model is not Any
-        return to_messages(await self._transport.claim(request, shapes.RECEIVED, give_back))
+        return to_messages(await self._transport.claim(request, responses.RECEIVE_MESSAGES, give_back))
 
     def work(
         self,
@@ -162,7 +159,7 @@ class AsyncQueue(Generic[T]):
 
     async def stats(self, **options: Unpack[CallOptions]) -> QueueStats:
         request = Request("GET", self._path, "read", given(options, CallOptions))
-        return from_json(QueueStats, (await self._transport.send(request, shapes.QUEUE_STATS)).json)
+        return from_json(QueueStats, (await self._transport.send(request, responses.GET_QUEUE)).json)
 
     async def cancel(self, id: str, **options: Unpack[CallOptions]) -> bool:
         """Removes a message that is ready, delayed or blocked. Returns false for any other."""
@@ -175,7 +172,7 @@ class AsyncQueue(Generic[T]):
     async def _change(self, action: str, members: dict[str, Any], options: dict[str, Any]) -> bool:
         request = Request("POST", f"{self._path}:{action}", "unrepeatable", options, body=members)
         request.recognizes_copies = True
-        return bool((await self._transport.send(request, shapes.CHANGED)).json["is_changed"])
+        return bool((await self._transport.send(request, responses.CANCEL_MESSAGE)).json["is_changed"])
 
     async def purge(self, **options: Unpack[CallOptions]) -> int:
         """Removes all messages, including those in flight, and returns their number. It is not atomic."""
@@ -189,7 +186,7 @@ class AsyncQueue(Generic[T]):
         total = 0
         while True:
             request = Request(method, path, "unrepeatable", options, recognizes_copies=True)
-            result = (await self._transport.send(request, shapes.PURGED)).json
+            result = (await self._transport.send(request, responses.PURGE_QUEUE)).json
             total += int(result["purged"])
             if result["is_complete"]:
                 return total
@@ -206,7 +203,7 @@ class AsyncQueue(Generic[T]):
         query = present(state=state, cursor=cursor or None)
         request = Request("GET", f"{self._path}:messages", "read", options, query)
         request.keeps_digits = self._model is not Any
-        page = (await self._transport.send(request, shapes.MESSAGES)).json
+        page = (await self._transport.send(request, responses.LIST_MESSAGES)).json
         messages = [
             from_json(StoredMessage, each | {"_body": each["body"], "_model": self._model})
             for each in page["messages"]
@@ -231,7 +228,7 @@ class AsyncQueue(Generic[T]):
     async def _select(self, action: str, body: dict[str, Any], options: dict[str, Any]) -> list[str]:
         request = Request("POST", f"{self._path}:{action}", "unrepeatable", options, body=body)
         request.recognizes_copies = True
-        return list((await self._transport.send(request, shapes.IDS)).json["ids"])
+        return list((await self._transport.send(request, responses.REDRIVE_MESSAGES)).json["ids"])
 
 
 class AsyncMessage(Generic[T]):
@@ -340,7 +337,7 @@ class AsyncMessage(Generic[T]):
             request.recognizes_copies = True
         else:
             request.kind = "recorded" if action == "acknowledge" else "repeatable"
-        shape = shapes.RETRIED if action == "retry" else shapes.EMPTY
+        shape = responses.RETRY_MESSAGE if action == "retry" else shapes.EMPTY
         return await self.queue._transport.send(request, shape)
 
     def _settle(self) -> None:

@@ -5,6 +5,7 @@ from typing import Any, Unpack
 
 from .. import _shapes as shapes
 from .._errors import HoldfastError, bad_request
+from .._generated import responses
 from .._models import is_pydantic, to_json_schema
 from .._options import CallOptions, DefinitionOptions, given
 from .._protocol import Request, present, resource_path, with_fence
@@ -41,13 +42,13 @@ class AsyncSchemas:
         """
         path, checked = resource_path(keyspace, "schema"), given(options, DefinitionOptions)
         request = Request("PUT", path, "repeatable", checked, body=_to_schema(schema), recognizes_copies=True)
-        return _schema_info((await self._transport.send(with_fence(request), shapes.SCHEMA)).json)
+        return _schema_info((await self._transport.send(with_fence(request), responses.GET_SCHEMA)).json)
 
     async def describe(self, keyspace: str, **options: Unpack[CallOptions]) -> SchemaInfo | None:
         """Returns None if the keyspace has no schema."""
         request = Request("GET", resource_path(keyspace, "schema"), "read", given(options, CallOptions))
         try:
-            return _schema_info((await self._transport.send(request, shapes.SCHEMA)).json)
+            return _schema_info((await self._transport.send(request, responses.GET_SCHEMA)).json)
         except HoldfastError as error:
             if error.code == "HF_SCHEMA_NOT_FOUND":
                 return None
@@ -57,7 +58,7 @@ class AsyncSchemas:
         """Validates the rows again after invalid ones have been repaired."""
         path, checked = resource_path(keyspace, "schema", "validation"), given(options, CallOptions)
         request = Request("POST", path, "repeatable", checked, recognizes_copies=True)
-        return _schema_info((await self._transport.send(request, shapes.SCHEMA)).json)
+        return _schema_info((await self._transport.send(request, responses.GET_SCHEMA)).json)
 
     async def violations(
         self, keyspace: str, schema: dict[str, Any] | type | None = None, **options: Unpack[CallOptions]
@@ -73,7 +74,7 @@ class AsyncSchemas:
                 request = Request(
                     "PUT", resource_path(keyspace, "schema"), "read", checked, query, body=_to_schema(schema)
                 )
-            page = (await self._transport.send(request, shapes.VIOLATIONS)).json
+            page = (await self._transport.send(request, responses.LIST_VIOLATIONS)).json
             for violation in page["violations"]:
                 yield from_json(RowViolation, violation)
             if (after := page.get("next")) is None:

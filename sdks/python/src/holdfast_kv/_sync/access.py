@@ -5,10 +5,11 @@ from collections.abc import Sequence
 from datetime import date
 from typing import Any, Unpack
 
+from .._generated import responses
+from .._generated.results import RewrappedSecrets
 from .._options import CallOptions, Grant, given
 from .._protocol import Request, present, segment
-from .._results import ApiKey, DynamoDbCredential, RewrappedSecrets, Usage, from_json
-from .._shapes import API_KEY, DYNAMODB_CREDENTIAL, REWRAPPED, USAGE
+from .._results import ApiKey, DynamoDbCredential, Usage, from_json
 from .pagination import list_all
 from .transport import Transport
 
@@ -48,11 +49,11 @@ class Access:
             tenant=tenant, grants=grants, name=name, expiresInSeconds=expires_in_seconds, limits=limits
         )
         request = Request("POST", _KEYS, "unrepeatable", given(options, CallOptions), body=body)
-        return _api_key((self._transport.send(request, API_KEY)).json)
+        return _api_key((self._transport.send(request, responses.GET_API_KEY)).json)
 
     def list_keys(self, **options: Unpack[CallOptions]) -> list[ApiKey]:
         """All keys, including expired and revoked ones."""
-        keys = list_all(self._transport, _KEYS, "keys", API_KEY, given(options, CallOptions))
+        keys = list_all(self._transport, _KEYS, "keys", responses.GET_API_KEY, given(options, CallOptions))
         return [_api_key(key) for key in keys]
 
     def rotate_key(
@@ -61,12 +62,12 @@ class Access:
         """Gives a key a new secret. The earlier ones stay valid for the overlap, by default a day."""
         path, body = f"{_KEYS}/{segment(id)}/rotations", present(overlapSeconds=overlap_seconds)
         request = Request("POST", path, "unrepeatable", given(options, CallOptions), body=body)
-        return _api_key((self._transport.send(request, API_KEY)).json)
+        return _api_key((self._transport.send(request, responses.GET_API_KEY)).json)
 
     def revoke_key(self, id: str, **options: Unpack[CallOptions]) -> ApiKey:
         """Every gateway rejects the key within seconds. Raises `HF_NOT_FOUND` for an unknown id."""
         request = Request("DELETE", f"{_KEYS}/{segment(id)}", "repeatable", given(options, CallOptions))
-        return _api_key((self._transport.send(request, API_KEY)).json)
+        return _api_key((self._transport.send(request, responses.GET_API_KEY)).json)
 
     def usage(
         self,
@@ -79,7 +80,7 @@ class Access:
         """The usage of a tenant, by default that of the token. Days are in UTC, and both are included."""
         query = present(**{"tenant": tenant, "from": from_day, "to": to_day})
         request = Request("GET", "/v1/usage", "read", given(options, CallOptions), query)
-        usage = (self._transport.send(request, USAGE)).json
+        usage = (self._transport.send(request, responses.GET_USAGE)).json
         days = date.fromisoformat(usage["from"]), date.fromisoformat(usage["to"])
         return Usage(usage["tenant"], *days, usage["total"], usage["days"])
 
@@ -90,12 +91,19 @@ class Access:
         request = Request(
             "POST", _CREDENTIALS, "repeatable", given(options, CallOptions), body=present(name=name)
         )
-        return from_json(DynamoDbCredential, (self._transport.send(request, DYNAMODB_CREDENTIAL)).json)
+        return from_json(
+            DynamoDbCredential,
+            (self._transport.send(request, responses.REVOKE_DYNAMO_DB_CREDENTIAL)).json,
+        )
 
     def list_dynamodb_credentials(self, **options: Unpack[CallOptions]) -> list[DynamoDbCredential]:
         """Those of this client's token, or all for an administrator of the cluster."""
         found = list_all(
-            self._transport, _CREDENTIALS, "credentials", DYNAMODB_CREDENTIAL, given(options, CallOptions)
+            self._transport,
+            _CREDENTIALS,
+            "credentials",
+            responses.REVOKE_DYNAMO_DB_CREDENTIAL,
+            given(options, CallOptions),
         )
         return [from_json(DynamoDbCredential, each) for each in found]
 
@@ -104,9 +112,12 @@ class Access:
         request = Request(
             "DELETE", f"{_CREDENTIALS}/{segment(id)}", "repeatable", given(options, CallOptions)
         )
-        return from_json(DynamoDbCredential, (self._transport.send(request, DYNAMODB_CREDENTIAL)).json)
+        return from_json(
+            DynamoDbCredential,
+            (self._transport.send(request, responses.REVOKE_DYNAMO_DB_CREDENTIAL)).json,
+        )
 
     def rewrap_secrets(self, **options: Unpack[CallOptions]) -> RewrappedSecrets:
         """Encrypts all stored secrets with the active wrapping key, so that the others can be retired."""
         request = Request("POST", "/v1/secrets/rewrap", "repeatable", given(options, CallOptions))
-        return from_json(RewrappedSecrets, (self._transport.send(request, REWRAPPED)).json)
+        return from_json(RewrappedSecrets, (self._transport.send(request, responses.REWRAP_SECRETS)).json)

@@ -4,11 +4,12 @@
 from collections.abc import Mapping, Sequence
 from typing import Any, Unpack
 
-from .. import _shapes as shapes
 from .._errors import HoldfastError
+from .._generated import responses
+from .._generated.results import KeyspaceInfo, Repaired, Replica, VerifiedIndex
 from .._options import CallOptions, DefinitionOptions, KeyspaceSettings, given
 from .._protocol import Request, present, resource_path, with_fence
-from .._results import IndexInfo, KeyspaceInfo, Repaired, Replica, VerifiedIndex, from_json
+from .._results import IndexInfo, from_json
 from .._retries import now_ms
 from .pagination import list_all
 from .transport import Transport
@@ -33,7 +34,9 @@ class Keyspaces:
         options = given(settings, KeyspaceSettings)
         body = {"name": name} | _settings(options)
         request = Request("POST", "/v1/keyspaces", "repeatable", options, body=body, recognizes_copies=True)
-        return from_json(KeyspaceInfo, (self._transport.send(with_fence(request), shapes.KEYSPACE)).json)
+        return from_json(
+            KeyspaceInfo, (self._transport.send(with_fence(request), responses.GET_KEYSPACE)).json
+        )
 
     def describe(
         self, name: str, *, sizes: bool = False, **options: Unpack[CallOptions]
@@ -43,7 +46,7 @@ class Keyspaces:
         checked = given(options, CallOptions)
         request = Request("GET", resource_path(name), "read", checked, query, steps=2 if sizes else 1)
         try:
-            return from_json(KeyspaceInfo, (self._transport.send(request, shapes.KEYSPACE)).json)
+            return from_json(KeyspaceInfo, (self._transport.send(request, responses.GET_KEYSPACE)).json)
         except HoldfastError as error:
             if error.code == "HF_KEYSPACE_NOT_FOUND":
                 return None
@@ -52,7 +55,9 @@ class Keyspaces:
     def list(self, *, sizes: bool = False, **options: Unpack[CallOptions]) -> Sequence[KeyspaceInfo]:
         """The keyspaces that the caller can see. `sizes` adds the `size` of each."""
         checked = given(options, CallOptions)
-        found = list_all(self._transport, "/v1/keyspaces", "keyspaces", shapes.KEYSPACE, checked, sizes)
+        found = list_all(
+            self._transport, "/v1/keyspaces", "keyspaces", responses.GET_KEYSPACE, checked, sizes
+        )
         return [from_json(KeyspaceInfo, keyspace) for keyspace in found]
 
     def update(self, name: str, **settings: Unpack[KeyspaceSettings]) -> KeyspaceInfo:
@@ -61,27 +66,29 @@ class Keyspaces:
         body = _settings(options)
         request = Request("PATCH", resource_path(name), "unrepeatable", options, body=body, steps=2)
         request.recognizes_copies = True
-        return from_json(KeyspaceInfo, (self._transport.send(with_fence(request), shapes.KEYSPACE)).json)
+        return from_json(
+            KeyspaceInfo, (self._transport.send(with_fence(request), responses.GET_KEYSPACE)).json
+        )
 
     def replicas(self, name: str, **options: Unpack[CallOptions]) -> Sequence[Replica]:
         """The state of each replica of a leaderless keyspace."""
         request = Request(
             "GET", resource_path(name, "replicas"), "read", given(options, CallOptions), steps=2
         )
-        replicas = (self._transport.send(request, shapes.REPLICAS)).json["replicas"]
+        replicas = (self._transport.send(request, responses.GET_KEYSPACE_REPLICAS)).json["replicas"]
         return [from_json(Replica, replica) for replica in replicas]
 
     def repair(self, name: str, **options: Unpack[CallOptions]) -> Repaired:
         """Has the replicas of a leaderless keyspace compare their keys now."""
         path, checked = resource_path(name, "repair"), given(options, CallOptions)
         request = Request("POST", path, "repeatable", checked, steps=_REPAIR_STEPS)
-        return from_json(Repaired, (self._transport.send(request, shapes.REPAIRED)).json)
+        return from_json(Repaired, (self._transport.send(request, responses.REPAIR_KEYSPACE)).json)
 
     def delete(self, name: str, **options: Unpack[DefinitionOptions]) -> None:
         """Deletes a keyspace with its keys, indexes, locks and queues."""
         path, checked = resource_path(name), given(options, DefinitionOptions)
         request = Request("DELETE", path, "unrepeatable", checked, {"confirm": name}, recognizes_copies=True)
-        self._transport.send(with_fence(request), shapes.KEYSPACE)
+        self._transport.send(with_fence(request), responses.GET_KEYSPACE)
 
 
 def _definition(index: IndexInfo) -> object:
@@ -118,13 +125,13 @@ class Indexes:
         request = Request(
             "PUT", path, "repeatable", given(options, CallOptions), body=body, recognizes_copies=True
         )
-        return _index_info((self._transport.send(request, shapes.INDEX)).json)
+        return _index_info((self._transport.send(request, responses.GET_INDEX)).json)
 
     def describe(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> IndexInfo:
         """Raises `HF_INDEX_NOT_FOUND` if there is no such index."""
         path = resource_path(keyspace, "indexes", name)
         request = Request("GET", path, "read", given(options, CallOptions), {"settings": True})
-        return _index_info((self._transport.send(request, shapes.INDEX)).json)
+        return _index_info((self._transport.send(request, responses.GET_INDEX)).json)
 
     def wait_until_ready(self, keyspace: str, name: str, *, wait_ms: int = 60_000) -> IndexInfo:
         """Waits for the build. Raises `HF_INDEX_INVALID` if it fails, and `HF_TIMEOUT` after `wait_ms`.
@@ -149,20 +156,21 @@ class Indexes:
     def list(self, keyspace: str, **options: Unpack[CallOptions]) -> Sequence[IndexInfo]:
         request = Request("GET", resource_path(keyspace, "indexes"), "read", given(options, CallOptions))
         return [
-            _index_info(index) for index in (self._transport.send(request, shapes.INDEXES)).json["indexes"]
+            _index_info(index)
+            for index in (self._transport.send(request, responses.LIST_INDEXES)).json["indexes"]
         ]
 
     def rebuild(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> IndexInfo:
         """Builds an index again from the rows, in the background."""
         path = f"{resource_path(keyspace, 'indexes', name)}:rebuild"
         request = Request("POST", path, "unrepeatable", given(options, CallOptions), recognizes_copies=True)
-        return _index_info((self._transport.send(request, shapes.INDEX)).json)
+        return _index_info((self._transport.send(request, responses.GET_INDEX)).json)
 
     def verify(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> VerifiedIndex:
         """Compares an index with the rows at one revision."""
         path = f"{resource_path(keyspace, 'indexes', name)}:verify"
         request = Request("POST", path, "read", given(options, CallOptions))
-        return from_json(VerifiedIndex, (self._transport.send(request, shapes.VERIFIED)).json)
+        return from_json(VerifiedIndex, (self._transport.send(request, responses.VERIFY_INDEX)).json)
 
     def delete(self, keyspace: str, name: str, **options: Unpack[CallOptions]) -> None:
         path = resource_path(keyspace, "indexes", name)
@@ -175,5 +183,5 @@ class Indexes:
                 {"confirm": name},
                 recognizes_copies=True,
             ),
-            shapes.INDEX,
+            responses.GET_INDEX,
         )

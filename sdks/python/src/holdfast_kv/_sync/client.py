@@ -10,9 +10,11 @@ from typing import Any, Self, TypeVar, Unpack, overload
 from .. import _shapes as shapes
 from .._codecs import Codec, to_codec
 from .._errors import HoldfastError, bad_request
-from .._options import CallOptions, CommitOptions, LockOptions, QueryOptions, given
+from .._generated import responses
+from .._generated.results import OperationRecord
+from .._options import CallOptions, CommitOptions, LockOptions, QueryOptions, RateOptions, given, split
 from .._protocol import Request, positive, present, resource_path, segment
-from .._results import Changes, OperationRecord, RateLimitResult, from_json
+from .._results import Changes, RateLimitResult, from_json
 from .._thread_runtime import Returns
 from .access import Access
 from .admin import Indexes, Keyspaces
@@ -134,7 +136,7 @@ class Client:
         path = f"/v1/operations/{segment(idempotency_key)}"
         try:
             request = Request("GET", path, "read", given(options, CallOptions))
-            return from_json(OperationRecord, (self._transport.send(request, shapes.OPERATION)).json)
+            return from_json(OperationRecord, (self._transport.send(request, responses.GET_OPERATION)).json)
         except HoldfastError as error:
             if error.code == "HF_NOT_FOUND":
                 return None
@@ -248,44 +250,28 @@ class Client:
             request = Request(
                 "GET", path, "read", checked, present(prefix=prefix or None, after=after or None)
             )
-            page = (self._transport.send(request, shapes.NAMES)).json
+            page = (self._transport.send(request, responses.LIST_QUEUES)).json
             return page["names"], page.get("next")
 
         return Rows(load, "")
 
     def rate_limit(
-        self,
-        name: str,
-        *,
-        limit: int,
-        period_ms: int,
-        burst: int | None = None,
-        cost: int = 1,
-        keyspace: str = "default",
-        **options: Unpack[CallOptions],
+        self, name: str, *, keyspace: str = "default", **options: Unpack[RateOptions]
     ) -> RateLimitResult:
         """Takes `cost` units from a token bucket. Each retry after a lost response can take them again."""
         path = f"{resource_path(keyspace, 'rate-limits', name)}:take"
-        body = present(limit=limit, period_ms=period_ms, burst=burst, cost=cost)
-        request = Request("POST", path, "repeatable", given(options, CallOptions), body=body)
-        return from_json(RateLimitResult, (self._transport.send(request, shapes.RATE_LIMIT)).json)
+        call, body = split(options, RateOptions)
+        request = Request("POST", path, "repeatable", call, body=body)
+        return from_json(RateLimitResult, (self._transport.send(request, responses.TAKE_RATE_LIMIT)).json)
 
     def inspect_rate_limit(
-        self,
-        name: str,
-        *,
-        limit: int,
-        period_ms: int,
-        burst: int | None = None,
-        cost: int = 1,
-        keyspace: str = "default",
-        **options: Unpack[CallOptions],
+        self, name: str, *, keyspace: str = "default", **options: Unpack[RateOptions]
     ) -> RateLimitResult:
         """Whether `rate_limit` would allow this request, and how many units are left. It takes nothing."""
         path = resource_path(keyspace, "rate-limits", name)
-        query = present(limit=limit, period_ms=period_ms, burst=burst, cost=cost)
-        request = Request("GET", path, "read", given(options, CallOptions), query)
-        return from_json(RateLimitResult, (self._transport.send(request, shapes.RATE_LIMIT)).json)
+        call, query = split(options, RateOptions)
+        request = Request("GET", path, "read", call, query)
+        return from_json(RateLimitResult, (self._transport.send(request, responses.TAKE_RATE_LIMIT)).json)
 
     def reset_rate_limit(
         self, name: str, *, keyspace: str = "default", **options: Unpack[CallOptions]

@@ -5,9 +5,9 @@ import math
 from collections.abc import Iterator
 from typing import Any, Generic, TypeVar, Unpack
 
-from .. import _shapes as shapes
 from .._codecs import from_model, to_model
 from .._errors import HoldfastError
+from .._generated import responses
 from .._options import CallOptions, HoldOptions, given
 from .._protocol import Request, present
 from .._results import Leader
@@ -76,6 +76,6 @@ class Election(Generic[T]):
         query = present(known=known, wait_ms=wait_ms) if wait_ms else {}
         request = Request("GET", self._name.path, "read", options, query, wait_ms=wait_ms)
         request.keeps_digits = self._model is not Any
-        for holder in (self._transport.send(request, shapes.LOCK)).json["holders"]:
+        for holder in (self._transport.send(request, responses.GET_LOCK)).json["holders"]:
             return Leader(holder["token"], to_model(self._model, holder.get("value"), "the leader's value"))
         return None

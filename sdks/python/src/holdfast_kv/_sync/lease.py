@@ -7,6 +7,7 @@ from typing import Any, Self, Unpack
 
 from .. import _shapes as shapes
 from .._errors import HoldfastError, bad_request
+from .._generated import responses
 from .._options import CallOptions, given
 from .._protocol import Request, Response, parse_key, positive
 from .._results import LeasedKey, LeasedLock, LeaseInfo
@@ -34,7 +35,7 @@ class Lease:
     def inspect(self, **options: Unpack[CallOptions]) -> LeaseInfo:
         """Lists its keys and locks. Raises `HF_LEASE_NOT_FOUND` if it has ended."""
         request = Request("GET", self._path, "read", given(options, CallOptions))
-        info = (self._transport.send(request, shapes.LEASE_INFO)).json
+        info = (self._transport.send(request, responses.GET_LEASE)).json
         keys = [LeasedKey(key["keyspace"], parse_key(key)) for key in info["keys"]]
         locks = [
             LeasedLock(one["keyspace"], one["name"], one.get("is_election", False)) for one in info["locks"]
@@ -67,7 +68,7 @@ class Lease:
     def _renew(self, deadline_ms: int) -> Response:
         request = Request("POST", f"{self._path}:renew", "repeatable", {"deadline_ms": deadline_ms}, body={})
         request.pool = "renewals"
-        return self._transport.send(request, shapes.LEASE)
+        return self._transport.send(request, responses.GRANT_LEASE)
 
 
 def _revoke(transport: Transport, id: int, options: dict[str, Any]) -> None:
@@ -82,6 +83,6 @@ def _revoke(transport: Transport, id: int, options: dict[str, Any]) -> None:
 def grant(transport: Transport, ttl_ms: int, options: dict[str, Any]) -> Lease:
     request = Request("POST", "/v1/leases", "recorded", options, body={"ttl_ms": positive("ttl_ms", ttl_ms)})
     # A lease that nobody learns of holds nothing, so a cancelled request needs no revocation.
-    response = transport.send(request, shapes.LEASE)
+    response = transport.send(request, responses.GRANT_LEASE)
     # A retry can return the grant of the first attempt.
     return Lease(transport, response.json["id"], ttl_ms, response.began_ms)

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from functools import partial
 from typing import Any, Self, Unpack
 
-from .. import _shapes as shapes
 from .._errors import HoldfastError, bad_request
+from .._generated import responses
 from .._options import CallOptions, given
 from .._protocol import Request, Response, present, resource_path
 from .._retries import backoff_ms
@@ -95,13 +95,13 @@ class Lock:
         options, body = {"deadline_ms": deadline_ms}, {"token": self.token}
         request = Request("POST", f"{self._name.path}:renew", "repeatable", options, body=body)
         request.pool = "renewals"
-        return self._transport.send(request, shapes.RENEWED)
+        return self._transport.send(request, responses.ACQUIRE_LOCK)
 
     def _check(self, lease: Lease) -> None:
         """The renewals of a lease do not show that someone else has released one of its locks."""
         while not self.lost.wait(wait_ms=lease.ttl_ms / 3):
             try:
-                state = self._transport.send(Request("GET", self._name.path, "read"), shapes.LOCK)
+                state = self._transport.send(Request("GET", self._name.path, "read"), responses.GET_LOCK)
                 if all(holder["token"] != self.token for holder in state.json["holders"]):
                     raise HoldfastError("HF_LOCK_NOT_HELD", "someone else has released the lock")
             except HoldfastError as error:
@@ -123,7 +123,7 @@ def _release(
         request = Request("POST", path, "repeatable", options, body=body, pool="releases")
         if "token" in body:
             request.kind = "recorded"
-        transport.send(request, shapes.RELEASED)
+        transport.send(request, responses.RELEASE_LOCK)
 
     def persist(lost: LossSignal) -> None:
         failures = 0
@@ -190,7 +190,9 @@ def acquire(
                 request.wait_ms = poll_ms
                 was_queued, may_be_queued = may_be_queued, True
                 try:
-                    shape = shapes.RENEWED if lease else shapes.GRANT
+                    shape = (
+                        responses.ACQUIRE_LOCK if lease else responses.ACQUIRE_LOCK | {"valid_for_ms": int}
+                    )
                     return to_lock(transport.claim(request, shape, withdraw))
                 except HoldfastError as error:
                     is_over = error.code == "HF_LOCK_NOT_HELD"

@@ -10,6 +10,7 @@ from .. import _shapes as shapes
 from .._callbacks import Builder
 from .._codecs import encode_json, encode_value, from_model, snapshot
 from .._errors import HoldfastError, bad_request
+from .._generated.options import MessageOptions
 from .._options import (
     Bounds,
     Check,
@@ -17,7 +18,6 @@ from .._options import (
     Expiry,
     Fence,
     Key,
-    MessageOptions,
     PageOptions,
     PatchStepOptions,
     SetStepOptions,

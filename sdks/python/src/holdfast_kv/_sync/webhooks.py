@@ -5,8 +5,9 @@ from collections.abc import Sequence
 from typing import Any, Unpack
 
 from .. import _shapes as shapes
-from .._options import CallOptions, WebhookSettings, given
-from .._protocol import Request, present, resource_path
+from .._generated import responses
+from .._options import CallOptions, RotateOptions, WebhookSettings, given, split
+from .._protocol import Request, resource_path
 from .._results import Webhook, from_json
 from .transport import Transport
 
@@ -25,26 +26,24 @@ class Webhooks:
 
         For an existing webhook, it replaces all settings and keeps the secret.
         """
-        options = given(settings, WebhookSettings)
-        body = {"url": url} | {name: value for name, value in options.items() if name != "deadline_ms"}
-        return self._change("PUT", resource_path(keyspace, "webhooks", queue), body, options)
+        call, members = split(settings, WebhookSettings)
+        return self._change("PUT", resource_path(keyspace, "webhooks", queue), {"url": url} | members, call)
 
-    def rotate(
-        self, keyspace: str, queue: str, *, overlap_ms: int | None = None, **options: Unpack[CallOptions]
-    ) -> Webhook:
+    def rotate(self, keyspace: str, queue: str, **options: Unpack[RotateOptions]) -> Webhook:
         """Returns the webhook with a new `secret`. Earlier ones last for `overlap_ms`, by default a day."""
         path = f"{resource_path(keyspace, 'webhooks', queue)}:rotate"
-        return self._change("POST", path, present(overlap_ms=overlap_ms), given(options, CallOptions))
+        call, body = split(options, RotateOptions)
+        return self._change("POST", path, body, call)
 
     def describe(self, keyspace: str, queue: str, **options: Unpack[CallOptions]) -> Webhook:
         request = Request(
             "GET", resource_path(keyspace, "webhooks", queue), "read", given(options, CallOptions)
         )
-        return from_json(Webhook, (self._transport.send(request, shapes.WEBHOOK)).json)
+        return from_json(Webhook, (self._transport.send(request, responses.SET_WEBHOOK)).json)
 
     def list(self, keyspace: str, **options: Unpack[CallOptions]) -> Sequence[Webhook]:
         request = Request("GET", resource_path(keyspace, "webhooks"), "read", given(options, CallOptions))
-        webhooks = (self._transport.send(request, shapes.WEBHOOKS)).json["webhooks"]
+        webhooks = (self._transport.send(request, responses.LIST_WEBHOOKS)).json["webhooks"]
         return [from_json(Webhook, webhook) for webhook in webhooks]
 
     def delete(self, keyspace: str, queue: str, **options: Unpack[CallOptions]) -> None:
@@ -55,4 +54,4 @@ class Webhooks:
 
     def _change(self, method: str, path: str, body: dict[str, Any], options: dict[str, Any]) -> Webhook:
         request = Request(method, path, "unrepeatable", options, body=body, recognizes_copies=True)
-        return from_json(Webhook, (self._transport.send(request, shapes.WEBHOOK)).json)
+        return from_json(Webhook, (self._transport.send(request, responses.SET_WEBHOOK)).json)

@@ -8,9 +8,6 @@ import { badRequest } from '@holdfast/wire';
  */
 export type Rule = (value: unknown) => string | undefined;
 
-/** A rule for each property of `T`. A new property does not compile until it has one. */
-export type Fields<T> = { readonly [Name in keyof T & string]-?: Rule };
-
 /** @param expected completes "must be …" */
 export function rule(expected: string, holds: (value: unknown) => boolean): Rule {
   return (value) => (holds(value) ? undefined : ` must be ${expected}, not ${describe(value)}`);
@@ -22,8 +19,6 @@ export function check(name: string, value: unknown, valid: Rule): void {
   if (problem !== undefined) throw badRequest(name + problem);
 }
 
-const LONE_SURROGATE = /\p{Surrogate}/u;
-
 /** For values that are checked where they are converted. */
 export const anything: Rule = () => undefined;
 export const boolean = rule('true or false', (value) => typeof value === 'boolean');
@@ -31,7 +26,7 @@ export const number = rule('a number', (value) => typeof value === 'number');
 export const string = rule('a string', (value) => typeof value === 'string');
 /** A string that has a UTF-8 form. */
 export const unicode: Rule = (value) =>
-  string(value) ?? (LONE_SURROGATE.test(value as string) ? ' must not contain a lone surrogate' : undefined);
+  string(value) ?? ((value as string).isWellFormed() ? undefined : ' must not contain a lone surrogate');
 export const byteArray = rule('a Uint8Array', isBytes);
 export const callable = rule('a function', (value) => typeof value === 'function');
 /** Strings are iterable too, but a string in the place of a list is a mistake. */
@@ -56,9 +51,31 @@ export function optional(valid: Rule): Rule {
   return (value) => (value === undefined ? undefined : valid(value));
 }
 
-/** Applies `forString` to strings, and `otherwise` to all other values. */
-export function stringOr(forString: Rule, otherwise: Rule): Rule {
-  return (value) => (typeof value === 'string' ? forString(value) : otherwise(value));
+/** Applies the rule for the `typeof` of the value. */
+export function union(rules: Readonly<Record<string, Rule | undefined>>): Rule {
+  const otherwise = rule(`of the type ${Object.keys(rules).join(' or ')}`, () => false);
+  return (value) => ((value === null ? undefined : rules[typeof value]) ?? otherwise)(value);
+}
+
+/** Applies the rule for the `kind` of an operation. An unknown kind gets the first rule, and the transport refuses it. */
+export function byKind(rules: Readonly<Record<number, Rule>>): Rule {
+  const [first] = Object.values(rules);
+  return (value) => {
+    const kind = isObject(value) ? value['kind'] : undefined;
+    return (typeof kind === 'number' ? (rules[kind] ?? first) : first)(value);
+  };
+}
+
+/** An {@link object} with exactly one of its properties. */
+export function exactlyOne(valid: Rule): Rule {
+  return (value) => {
+    const problem = valid(value);
+    if (problem !== undefined) return problem;
+    const parts = Object.values(value as object);
+    return parts.length === 1 && parts[0] !== undefined
+      ? undefined
+      : ' must have exactly one property, which must not be undefined';
+  };
 }
 
 export function arrayOf(element: Rule): Rule {
@@ -95,7 +112,7 @@ const CONDITIONS: ReadonlySet<string> = new Set(['ifRevision', 'ifAbsent', 'wher
 
 /**
  * A property that can be omitted, but must not be undefined, because its absence widens the operation:
- * `{ ifRevision: item?.revision }` would make a conditional write unconditional.
+ * `{ ifRevision: item?.revision }` would make a conditional write unconditional. Its type is declared without `| undefined`.
  */
 export function explicit(valid: Rule): Rule {
   const own: Rule = (value) => valid(value);
@@ -105,16 +122,17 @@ export function explicit(valid: Rule): Rule {
 
 /**
  * An object with no other properties than `fields`. A property whose value is undefined counts as absent, unless it is
- * {@link explicit}. The cost depends on the properties that the object has, and not on those that it could have.
+ * {@link explicit}.
  */
-export function object<T>(fields: Fields<T>, ...required: readonly (keyof T & string)[]): Rule {
+export function object(fields: Readonly<Record<string, Rule>>, ...required: readonly string[]): Rule {
   const rules = new Map<string, Rule>(Object.entries(fields));
-  const known = [...rules.keys()].sort().join(', ');
+  const names = Object.keys(fields);
   const checkField = (name: string, given: unknown): string | undefined => {
     const valid = rules.get(name);
     if (given === undefined && !(valid === undefined ? CONDITIONS.has(name) : EXPLICIT.has(valid)))
       return undefined;
-    if (valid === undefined) return `.${name} is not supported here; the supported names are ${known}`;
+    if (valid === undefined)
+      return `.${name} is not supported here; the supported names are ${names.join(', ')}`;
     const problem = given === undefined ? ' is undefined; omit it if that is intended' : valid(given);
     return problem === undefined ? undefined : `.${name}${problem}`;
   };
@@ -126,22 +144,16 @@ export function object<T>(fields: Fields<T>, ...required: readonly (keyof T & st
       const problem = checkField(name, value[name]);
       if (problem !== undefined) return problem;
     }
-    const hidden = isLiteral ? undefined : hiddenField(value, rules.keys());
+    // Requests, which have required properties, are frequent and have many names. Options are always searched.
+    const hidden = isLiteral && required.length > 0 ? undefined : hiddenField(value, names);
     if (hidden !== undefined) return hidden;
     for (const name of required) if (value[name] === undefined) return `.${name} is required`;
     return undefined;
   };
 }
 
-/** An {@link object} that can be left out. */
-export function options<T>(fields: Fields<T>): Rule {
-  const valid = object(fields);
-  const names = Object.keys(fields);
-  return optional((value) => valid(value) ?? hiddenField(value as Readonly<Record<string, unknown>>, names));
-}
-
 /** A copy of an object lacks the properties that are inherited, such as the getters of a class, or not enumerable. */
-function hiddenField(value: Readonly<Record<string, unknown>>, names: Iterable<string>): string | undefined {
+function hiddenField(value: Readonly<Record<string, unknown>>, names: readonly string[]): string | undefined {
   for (const name of names) {
     if (value[name] !== undefined && !Object.prototype.propertyIsEnumerable.call(value, name))
       return `.${name} must be an own, enumerable property`;

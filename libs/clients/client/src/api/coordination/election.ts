@@ -1,6 +1,6 @@
 import type { LockState } from '@holdfast/coordination';
 import type { CallOptions } from '@holdfast/transport';
-import { ELECTION } from '../arguments/coordination-signatures.ts';
+import { ELECTION } from '../arguments/generated/signatures.ts';
 import { checkMethods } from '../arguments/signature.ts';
 import type { Codec } from '../codec.ts';
 import { defineDecoded, toJsonText } from './json-text.ts';

@@ -1,6 +1,6 @@
-import type { FeedInfo, FeedRequest } from '@holdfast/coordination';
+import type { FeedInfo, FeedRequest, FeedRestart } from '@holdfast/coordination';
 import type { CallOptions, Named } from '@holdfast/transport';
-import { FEEDS } from '../arguments/coordination-signatures.ts';
+import { FEEDS } from '../arguments/generated/signatures.ts';
 import { checkMethods } from '../arguments/signature.ts';
 import type { Session } from './session.ts';
 
@@ -84,12 +84,12 @@ export class Feeds {
    * @param options `includeExisting` begins with an event for each row. Default: as in the definition of the feed
    * @throws HoldfastError `HF_FEED_NOT_FOUND`; `HF_CONFLICT` if it has not failed
    */
-  async restart(
-    name: string,
-    options: CallOptions & { readonly includeExisting?: boolean | undefined } = {},
-  ): Promise<FeedInfo> {
-    const { includeExisting, ...call } = options;
-    return this.#session.coordination.restartFeed({ keyspace: this.#keyspace, name, includeExisting }, call);
+  async restart(name: string, options: CallOptions & Omit<FeedRestart, keyof Named> = {}): Promise<FeedInfo> {
+    const { deadlineMs, signal, ...restart } = options;
+    return this.#session.coordination.restartFeed(
+      { keyspace: this.#keyspace, name, ...restart },
+      { deadlineMs, signal },
+    );
   }
 
   /** The definition and the state of a feed; undefined if there is none. */

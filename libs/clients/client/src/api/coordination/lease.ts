@@ -1,7 +1,7 @@
 import type { LeaseInfo } from '@holdfast/coordination';
 import type { CallOptions } from '@holdfast/transport';
 import { hasCode, HoldfastError } from '@holdfast/wire';
-import { LEASE } from '../arguments/coordination-signatures.ts';
+import { LEASE } from '../arguments/generated/signatures.ts';
 import { checkMethods } from '../arguments/signature.ts';
 import { KeepAlive } from './keep-alive.ts';
 import { type Session, type Signal } from './session.ts';

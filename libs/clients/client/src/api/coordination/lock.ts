@@ -2,7 +2,7 @@ import { type AcquireRequest, LOCK_TTL_MS_DEFAULT, type LockMode, wait } from '@
 import { randomHex } from '@holdfast/io';
 import type { AbortSignalLike, CallOptions, Fence, LockName } from '@holdfast/transport';
 import { hasCode, HoldfastError } from '@holdfast/wire';
-import { LOCK } from '../arguments/coordination-signatures.ts';
+import { LOCK } from '../arguments/generated/signatures.ts';
 import { checkMethods } from '../arguments/signature.ts';
 import { KeepAlive } from './keep-alive.ts';
 import type { Lease } from './lease.ts';

@@ -2,7 +2,7 @@ import type { MessageInfo, ReceivedMessage, RetryRequest } from '@holdfast/coord
 import { assert } from '@holdfast/io';
 import type { CallOptions, Delivery } from '@holdfast/transport';
 import { badRequest } from '@holdfast/wire';
-import { MESSAGE } from '../arguments/coordination-signatures.ts';
+import { MESSAGE } from '../arguments/generated/signatures.ts';
 import { checkMethods } from '../arguments/signature.ts';
 import type { Codec } from '../codec.ts';
 import { defineDecoded } from './json-text.ts';
@@ -13,7 +13,7 @@ export interface StoredMessage<T> extends Omit<MessageInfo, 'body'> {
   readonly body: T;
 }
 
-export type RetryOptions = CallOptions & Pick<RetryRequest, 'delayMs' | 'dead' | 'error'>;
+export type RetryOptions = CallOptions & Omit<RetryRequest, keyof Delivery | 'keepsAttempt'>;
 
 /** What a worker must know about a delivery that its handler can change. */
 export interface DeliveryState {
@@ -117,13 +117,13 @@ export class Message<T> implements StoredMessage<T>, Delivery {
   }
 
   /** Returns it to the queue after its back-off. After its last attempt, or with `dead`, it becomes a dead letter. */
-  async retry({ delayMs, dead, error, ...options }: RetryOptions = {}): Promise<{
+  async retry({ deadlineMs, signal, ...failure }: RetryOptions = {}): Promise<{
     readonly isDead: boolean;
   }> {
     getDeliveryState(this).isRejected = true;
     const result = await this.#session.coordination.retry(
-      { ...this.#delivery, delayMs, dead, error },
-      options,
+      { ...this.#delivery, ...failure },
+      { deadlineMs, signal },
     );
     markSettled(this);
     return result;

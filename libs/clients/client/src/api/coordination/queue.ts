@@ -11,7 +11,7 @@ import type {
 } from '@holdfast/coordination';
 import type { CallOptions, MessageStep, Named, NewMessage, Transport } from '@holdfast/transport';
 import { badRequest } from '@holdfast/wire';
-import { QUEUE } from '../arguments/coordination-signatures.ts';
+import { QUEUE } from '../arguments/generated/signatures.ts';
 import { checkMethods } from '../arguments/signature.ts';
 import type { Codec } from '../codec.ts';
 import { idempotencyKeyBytes } from '../idempotency-key.ts';
@@ -33,7 +33,11 @@ export type MessageStepOptions = Pick<MessageStep, 'ifWaiting'>;
 export type EnqueueOptions = MessageOptions & CallOptions & Pick<WriteCallOptions, 'idempotencyKey'>;
 export type ReplaceOptions = MessageOptions & CallOptions & { readonly deduplicationId: string };
 export type ReceiveOptions = CallOptions & Omit<ReceiveRequest, keyof Named>;
-export type DeadLetterOptions = CallOptions & Omit<DeadLetterSelection, keyof Named>;
+export type DeadLetterOptions = CallOptions &
+  Omit<DeadLetterSelection, keyof Named | 'ids'> & {
+    /** 1 to 100 ids. Unknown ones are skipped. */
+    readonly ids?: readonly string[];
+  };
 
 /**
  * A queue of JSON messages of the type `T`. It needs no creation. Each message is delivered at least once, and its effects inside
@@ -157,15 +161,23 @@ export class Queue<T> {
    * Returns up to 100 dead letters to the queue, with all their attempts, and returns their ids. Large ones are moved in smaller
    * numbers, also if `ids` names them, so repeat the call until its result is empty.
    */
-  async redrive({ ids, limit, ...options }: DeadLetterOptions = {}): Promise<readonly string[]> {
-    return (await this.#session.coordination.redrive({ ...this.#named, ids: ids?.slice(), limit }, options))
-      .ids;
+  async redrive({ deadlineMs, signal, ...selection }: DeadLetterOptions = {}): Promise<readonly string[]> {
+    return (
+      await this.#session.coordination.redrive(
+        { ...this.#named, ...selection, ids: selection.ids?.slice() },
+        { deadlineMs, signal },
+      )
+    ).ids;
   }
 
   /** Deletes up to 100 dead letters, and returns their ids. Repeat it like {@link redrive}. */
-  async discard({ ids, limit, ...options }: DeadLetterOptions = {}): Promise<readonly string[]> {
-    return (await this.#session.coordination.discard({ ...this.#named, ids: ids?.slice(), limit }, options))
-      .ids;
+  async discard({ deadlineMs, signal, ...selection }: DeadLetterOptions = {}): Promise<readonly string[]> {
+    return (
+      await this.#session.coordination.discard(
+        { ...this.#named, ...selection, ids: selection.ids?.slice() },
+        { deadlineMs, signal },
+      )
+    ).ids;
   }
 
   /**
@@ -197,11 +209,11 @@ export class Queue<T> {
     }
   }
 
-  async #receive({ maxMessages, waitMs, visibilityMs, ...options }: ReceiveOptions): Promise<Message<T>[]> {
+  async #receive({ deadlineMs, signal, ...demand }: ReceiveOptions): Promise<Message<T>[]> {
     const sentMs = this.#session.clock.monotonicMs();
     const received = await this.#session.coordination.receive(
-      { ...this.#named, maxMessages, waitMs, visibilityMs },
-      options,
+      { ...this.#named, ...demand },
+      { deadlineMs, signal },
     );
     return received.map((message) => new Message(this.#session, this, message, sentMs, this.#codec));
   }

@@ -1,6 +1,6 @@
 import type { ScheduleDefinition, ScheduleInfo } from '@holdfast/coordination';
 import type { CallOptions } from '@holdfast/transport';
-import { SCHEDULES } from '../arguments/coordination-signatures.ts';
+import { SCHEDULES } from '../arguments/generated/signatures.ts';
 import { checkMethods } from '../arguments/signature.ts';
 import { json } from '../codec.ts';
 import { toJsonText } from './json-text.ts';

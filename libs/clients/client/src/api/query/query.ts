@@ -12,7 +12,7 @@ import { describe } from '@holdfast/transport';
 import { badRequest, Consistency, HoldfastError } from '@holdfast/wire';
 import type { QueryOptions } from '../options.ts';
 import { idempotencyKeyBytes } from '../idempotency-key.ts';
-import { QUERY } from '../arguments/client-signatures.ts';
+import { QUERY } from '../arguments/generated/signatures.ts';
 import { checkMethods } from '../arguments/signature.ts';
 import { containsStatement, type Statement } from './sql-template.ts';
 import { StatementError, UnreadableRowsError } from './statement-error.ts';

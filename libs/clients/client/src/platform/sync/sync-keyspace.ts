@@ -14,7 +14,7 @@ import type { Row, ScanRest } from '../../api/scan.ts';
 import { fillValue, readValue } from '../../api/unreadable-value.ts';
 import { checkMethods } from '../../api/arguments/signature.ts';
 import { SCAN_PAGE_ROWS } from '../../base/limits.ts';
-import { SYNC_KEYSPACE } from '../platform-signatures.ts';
+import { SYNC_KEYSPACE } from '../../api/arguments/generated/signatures.ts';
 import type { SyncThread } from './sync-thread.ts';
 import { readRevision } from '../../api/read-revision.ts';
 

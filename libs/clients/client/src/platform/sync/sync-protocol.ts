@@ -9,7 +9,7 @@ import type {
   IncrementOptions,
 } from '../../api/options.ts';
 import type { Row, ScanRest } from '../../api/scan.ts';
-import type { TlsOptions } from '../connect-options.ts';
+import type { ConnectOptions } from '../connect-options.ts';
 
 /**
  * Messages between the thread of a script and the thread with the client. Values are bytes, because codecs cannot be
@@ -93,16 +93,11 @@ export type SyncReply =
   | { readonly id: number; readonly result: unknown }
   | { readonly id: number; readonly failure: SyncFailure };
 
-export interface SyncConnectOptions {
-  /** 32 hexadecimal digits; see `ClientOptions`. */
-  readonly clusterId?: string | undefined;
+export interface SyncConnectOptions extends Pick<
+  ConnectOptions,
+  'clusterId' | 'tls' | 'deadlineMs' | 'agent'
+> {
   readonly token?: string | undefined;
-  /** See `ConnectOptions`. */
-  readonly tls?: TlsOptions | undefined;
-  /** Default deadline of calls in milliseconds. Default 5 s. */
-  readonly deadlineMs?: number | undefined;
-  /** Name and version of the script, for the logs of the nodes. */
-  readonly agent?: string | undefined;
 }
 
 /** Data for the start of the thread. Its first message is a port for requests and replies. */

@@ -5,7 +5,7 @@ import { assert } from '@holdfast/io';
 import type { Client } from '../../api/client.ts';
 import { bytes } from '../../api/codec.ts';
 import { optionsOfRest, getScanRest, type Row } from '../../api/scan.ts';
-import { U32_MAX } from '../../api/arguments/common-rules.ts';
+import { U32_MAX } from '../../api/arguments/refinements.ts';
 import { connect } from '../connect.ts';
 import {
   BELL_ENDED,

@@ -26,7 +26,30 @@ import type {
   NewMessage,
   Operation,
 } from '@holdfast/transport';
-import type * as Api from '@holdfast/transport/api';
+import type {
+  AcquireLockBody,
+  AcquireLockResult,
+  CancelMessageBody,
+  CancelMessageResult,
+  EnqueueMessagesResult,
+  GetLeaseResult,
+  GetLockQuery,
+  GetLockResult,
+  GetQueueResult,
+  GrantLeaseResult,
+  ListMessagesQuery,
+  ListMessagesResult,
+  ListQueuesQuery,
+  PurgeQueueResult,
+  ReceiveMessagesBody,
+  ReceiveMessagesResult,
+  RedriveMessagesBody,
+  ReleaseLockBody,
+  ReplaceMessageResult,
+  RetryMessageBody,
+  TakeRateLimitBody,
+  TakeRateLimitResult,
+} from '@holdfast/transport/api';
 import type { FeedInfo, FeedPage, FeedRequest, FeedRestart } from './feeds/feed-types.ts';
 import type { MESSAGE_STATES } from './limits.ts';
 import type { NamesPage } from './list-names.ts';
@@ -46,9 +69,9 @@ export interface RequestOptions
 /** For the requests that are one transaction, which can be repeated under an idempotency key. */
 export interface WriteOptions extends RequestOptions, Idempotency {}
 
-export interface LeaseGrant extends Api.GrantLeaseResult {}
+export interface LeaseGrant extends GrantLeaseResult {}
 
-export interface LeaseInfo extends Omit<Api.GetLeaseResult, 'keys'> {
+export interface LeaseInfo extends Omit<GetLeaseResult, 'keys'> {
   readonly keys: readonly { readonly keyspace: string; readonly key: Uint8Array }[];
 }
 
@@ -60,59 +83,59 @@ export interface RevokeOptions extends RequestOptions {
 /** Holders of a `shared` lock exclude only other modes. A `counting` lock has at most `permits` holders. */
 export type LockMode = NonNullable<AcquireRequest['mode']>;
 
-export interface AcquireRequest extends LockName, Api.AcquireLockBody {}
+export interface AcquireRequest extends LockName, AcquireLockBody {}
 
-export interface LockGrant extends Api.AcquireLockResult {}
+export interface LockGrant extends AcquireLockResult {}
 
 /** Exactly one of `token` and `requestId`. */
-export interface ReleaseRequest extends LockName, Api.ReleaseLockBody {}
+export interface ReleaseRequest extends LockName, ReleaseLockBody {}
 
-export interface InspectLockRequest extends LockName, Api.GetLockQuery {}
+export interface InspectLockRequest extends LockName, GetLockQuery {}
 
-export interface LockState extends Api.GetLockResult {}
+export interface LockState extends GetLockResult {}
 
-export interface Enqueued extends Readonly<Api.EnqueueMessagesResult['messages'][number]> {}
+export interface Enqueued extends Readonly<EnqueueMessagesResult['messages'][number]> {}
 
-export interface ReceiveRequest extends Named, Api.ReceiveMessagesBody {}
+export interface ReceiveRequest extends Named, ReceiveMessagesBody {}
 
 export interface MessageInfo extends Omit<ListedMessage, 'dueAtMs'> {}
 
-export interface ReceivedMessage extends Readonly<Api.ReceiveMessagesResult['messages'][number]> {}
+export interface ReceivedMessage extends Readonly<ReceiveMessagesResult['messages'][number]> {}
 
-export interface RetryRequest extends Named, Api.RetryMessageBody {}
+export interface RetryRequest extends Named, RetryMessageBody {}
 
 /** Selects dead letters: those with `ids`, or else the first `limit`. */
-export interface DeadLetterSelection extends Named, Api.RedriveMessagesBody {}
+export interface DeadLetterSelection extends Named, RedriveMessagesBody {}
 
-export interface QueueStats extends Api.GetQueueResult {}
+export interface QueueStats extends GetQueueResult {}
 
 /** See {@link QueueStats}. */
 export type MessageState = (typeof MESSAGE_STATES)[number];
 
-export interface ListMessagesRequest extends Named, Api.ListMessagesQuery {}
+export interface ListMessagesRequest extends Named, ListMessagesQuery {}
 
 export interface ListedMessage extends Readonly<MessagePage['messages'][number]> {}
 
-export interface MessagePage extends Api.ListMessagesResult {}
+export interface MessagePage extends ListMessagesResult {}
 
-export interface ListQueuesRequest extends Pick<Named, 'keyspace'>, Api.ListQueuesQuery {}
+export interface ListQueuesRequest extends Pick<Named, 'keyspace'>, ListQueuesQuery {}
 
-export interface MessageReference extends Named, Api.CancelMessageBody {}
+export interface MessageReference extends Named, CancelMessageBody {}
 
-export interface MessageChange extends Api.CancelMessageResult {}
+export interface MessageChange extends CancelMessageResult {}
 
-export interface Replaced extends Api.ReplaceMessageResult {}
+export interface Replaced extends ReplaceMessageResult {}
 
 export interface PurgeRequest extends Named {
   /** Also forgets the queue and its deduplication ids. */
   readonly deletesQueue?: boolean | undefined;
 }
 
-export interface Purged extends Api.PurgeQueueResult {}
+export interface Purged extends PurgeQueueResult {}
 
-export interface RateLimitRequest extends Named, Api.TakeRateLimitBody {}
+export interface RateLimitRequest extends Named, TakeRateLimitBody {}
 
-export interface RateLimitResult extends Api.TakeRateLimitResult {}
+export interface RateLimitResult extends TakeRateLimitResult {}
 
 /**
  * Every method fails with `HF_BAD_REQUEST` for values beyond the limits in `limits.ts`, before anything is changed. Those with a

@@ -1,5 +1,5 @@
 import { useSignal } from '@preact/signals';
-import type * as Json from '@holdfast/transport/api-json';
+import type { AuditRecord as AuditRecordShape } from '@holdfast/transport/http-api';
 import { request } from '../api/request.ts';
 import { changes, useResource } from '../api/resource.ts';
 import { indentedJson } from '../data/value-forms.ts';
@@ -23,7 +23,7 @@ const OUTCOMES = {
 } as const satisfies Record<string, IconName>;
 
 /** The displayed members of a record in the response to `GET /v1/audit`. */
-interface AuditRecord extends Json.AuditRecord {
+interface AuditRecord extends AuditRecordShape {
   /** The whole record, as it was sent. */
   readonly json: string;
 }

@@ -1,4 +1,4 @@
-import type * as Json from '@holdfast/transport/api-json';
+import type { GetUsageResult } from '@holdfast/transport/http-api';
 import { useResource } from '../api/resource.ts';
 import { caller, mayCluster } from '../api/rights.ts';
 import { filter, Filters, toQuery } from '../parts/filters.tsx';
@@ -29,7 +29,7 @@ type Counts = { readonly [name in keyof typeof COUNTS]: number };
 const NAMES = Object.keys(COUNTS) as readonly (keyof Counts)[];
 
 /** The response to `GET /v1/usage`. */
-type Usage = Json.GetUsageResult;
+type Usage = GetUsageResult;
 
 function format(counts: Counts, name: keyof Counts): string {
   return name.startsWith('bytes') ? bytes(counts[name]) : count(counts[name]);

@@ -1,4 +1,4 @@
-import type * as Json from '@holdfast/transport/api-json';
+import type { Problem as ProblemShape } from '@holdfast/transport/http-api';
 import { toBase64url } from '../data/key-name.ts';
 import { isRefused, key } from './session.ts';
 
@@ -10,7 +10,7 @@ export interface Violation {
 }
 
 /** The used members of a problem document. */
-export type Problem = Partial<Omit<Json.Problem, 'code'>> & { readonly code?: string };
+export type Problem = Partial<Omit<ProblemShape, 'code'>> & { readonly code?: string };
 
 /** A failed request, with the text of its problem document (RFC 9457). */
 export class RequestError extends Error {

@@ -1,4 +1,4 @@
-import type * as Json from '@holdfast/transport/api-json';
+import type { GetFeedResult } from '@holdfast/transport/http-api';
 import { keyspacePath } from '../api/action.ts';
 import { useResource } from '../api/resource.ts';
 import { may } from '../api/rights.ts';
@@ -21,7 +21,7 @@ const FAILURES = {
 } as const;
 
 /** A feed in the response to `GET /v1/keyspaces/{keyspace}/feeds`. */
-type Feed = Json.GetFeedResult;
+type Feed = GetFeedResult;
 
 function feedPath(keyspace: string, name: string): string {
   return `${keyspacePath(keyspace)}/feeds/${encodeURIComponent(name)}`;

@@ -1,7 +1,7 @@
 import type { MessageState } from '@holdfast/client';
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import type * as Json from '@holdfast/transport/api-json';
+import type { ListMessagesResult } from '@holdfast/transport/http-api';
 import { type Action, keyspacePath } from '../api/action.ts';
 import { request } from '../api/request.ts';
 import { useResource } from '../api/resource.ts';
@@ -27,7 +27,7 @@ const STATES: Readonly<Record<MessageState, { readonly label: string; readonly n
 };
 const ALL_STATES = Object.keys(STATES) as readonly MessageState[];
 
-interface Message extends Readonly<Json.ListMessagesResult['messages'][number]> {
+interface Message extends Readonly<ListMessagesResult['messages'][number]> {
   /** A JSON text. */
   readonly body: string;
 }

@@ -1,4 +1,4 @@
-import type * as Json from '@holdfast/transport/api-json';
+import type { GetQueueScheduleResult } from '@holdfast/transport/http-api';
 import { keyspacePath } from '../api/action.ts';
 import { readAll, useResource } from '../api/resource.ts';
 import { may } from '../api/rights.ts';
@@ -11,7 +11,7 @@ const POLL_MS = 10_000;
 /** The largest page of the route. */
 const PAGE_SCHEDULES = 100;
 
-type Schedule = Json.GetQueueScheduleResult;
+type Schedule = GetQueueScheduleResult;
 
 /** The schedules of a keyspace that enqueue messages. Those of jobs have a view of their own. */
 export function SchedulesPanel({ keyspace }: { readonly keyspace: string }) {

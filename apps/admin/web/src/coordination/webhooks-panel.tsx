@@ -1,4 +1,4 @@
-import type * as Json from '@holdfast/transport/api-json';
+import type { SetWebhookResult } from '@holdfast/transport/http-api';
 import { showSecret } from '../access/new-secrets.tsx';
 import { type Action, keyspacePath } from '../api/action.ts';
 import { useResource } from '../api/resource.ts';
@@ -11,7 +11,7 @@ import { Table } from '../parts/table.tsx';
 
 const FORMATS = { plain: 'Plain JSON', cloudevents: 'CloudEvents' } as const;
 
-type Webhook = Json.SetWebhookResult;
+type Webhook = SetWebhookResult;
 
 function webhookPath(keyspace: string, queue: string): string {
   return `${keyspacePath(keyspace)}/webhooks/${encodeURIComponent(queue)}`;

@@ -1,4 +1,4 @@
-import type * as Json from '@holdfast/transport/api-json';
+import type { Row } from '@holdfast/transport/http-api';
 import { keyspacePath } from '../api/action.ts';
 import { randomId, request, RequestError } from '../api/request.ts';
 import { type KeyName, keyOfRow, keyPath } from './key-name.ts';
@@ -10,7 +10,7 @@ const AS_BYTES = { 'holdfast-value-encoding': 'base64' };
 /** The keys that this tab has written or found changed since the table has read its first page, as base64url. */
 export const staleKeys = new Set<string>();
 
-type ListedRow = Json.Row;
+type ListedRow = Row;
 
 /** Translates a time of the cluster to the clock of the browser, which can be wrong. `Date` is exact to a second. */
 function toBrowserMs(time: string | undefined, { headers }: Response): number | undefined {

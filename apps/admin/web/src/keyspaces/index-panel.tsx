@@ -1,4 +1,4 @@
-import type * as Json from '@holdfast/transport/api-json';
+import type { Index } from '@holdfast/transport/http-api';
 import { keyspacePath } from '../api/action.ts';
 import { readJson, useResource } from '../api/resource.ts';
 import { may } from '../api/rights.ts';
@@ -14,7 +14,6 @@ const POLL_MS = 1500;
 const FIELDS_MAX = 8;
 
 /** An index in the response to `GET /v1/keyspaces/{keyspace}/indexes`. */
-type Index = Json.Index;
 
 function indexPath(keyspace: string, name: string): string {
   return `${keyspacePath(keyspace)}/indexes/${encodeURIComponent(name)}`;

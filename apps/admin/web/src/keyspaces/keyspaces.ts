@@ -1,5 +1,5 @@
 import { effect, signal } from '@preact/signals';
-import type * as Json from '@holdfast/transport/api-json';
+import type { Keyspace as KeyspaceShape } from '@holdfast/transport/http-api';
 import { describeError, request, RequestError } from '../api/request.ts';
 import { changes, readAll, type Resource, useResource } from '../api/resource.ts';
 import { caller } from '../api/rights.ts';
@@ -9,7 +9,7 @@ const POLL_MS = 10_000;
 const SIZE_POLL_MS = 30_000;
 
 /** A keyspace in the response to `GET /v1/keyspaces`. A limit of 0 stands for the default. */
-export type Keyspace = Json.Keyspace;
+export type Keyspace = KeyspaceShape;
 
 /** An estimate of the rows of a keyspace, and of the bytes of their keys and values. */
 export type Size = NonNullable<Keyspace['size']>;

@@ -1,4 +1,4 @@
-import type * as Json from '@holdfast/transport/api-json';
+import type { KeyspaceSchema as KeyspaceSchemaShape, ViolationPage } from '@holdfast/transport/http-api';
 import { keyspacePath } from '../api/action.ts';
 import { request, RequestError } from '../api/request.ts';
 import { type Resource, useResource } from '../api/resource.ts';
@@ -8,10 +8,10 @@ import { splitMembers } from '../parts/json-text.ts';
 import { isStrong } from './keyspaces.ts';
 
 /** The result of checking rows against a schema. */
-export type CheckedRows = Omit<Json.ViolationPage, 'next'>;
+export type CheckedRows = Omit<ViolationPage, 'next'>;
 
 /** The response to `GET /v1/keyspaces/{keyspace}/schema`. */
-export interface KeyspaceSchema extends Json.KeyspaceSchema {
+export interface KeyspaceSchema extends KeyspaceSchemaShape {
   /** The JSON Schema, with the digits of its numbers. */
   readonly text: string;
 }

@@ -1,5 +1,5 @@
 import type { PlanStep } from '@holdfast/client';
-import type * as Json from '@holdfast/transport/api-json';
+import type { QueryResult } from '@holdfast/transport/http-api';
 import { request } from '../api/request.ts';
 import { splitElements, splitMembers } from '../parts/json-text.ts';
 import { changesData, changesRows } from './plan-step.ts';
@@ -13,12 +13,12 @@ const EXPORT_ROWS_MAX = 100_000;
 const EXPORT_CHARS_MAX = 100_000_000;
 
 /** The response to `POST /v1/query`. */
-export interface ResultPage extends Pick<Json.QueryResult, 'cursor' | 'warnings'> {
+export interface ResultPage extends Pick<QueryResult, 'cursor' | 'warnings'> {
   /** The source text of each row. */
   readonly rows: readonly string[];
   readonly plan?: PlanStep;
   /** The sum of several pages has no `atomic`. */
-  readonly changes?: Omit<NonNullable<Json.QueryResult['changes']>, 'atomic'> & { readonly atomic?: boolean };
+  readonly changes?: Omit<NonNullable<QueryResult['changes']>, 'atomic'> & { readonly atomic?: boolean };
 }
 
 interface PageOptions {

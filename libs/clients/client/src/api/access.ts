@@ -1,5 +1,15 @@
 import type { CallOptions } from '@holdfast/transport';
-import type * as Json from '@holdfast/transport/api-json';
+import type {
+  ApiKey as ApiKeyShape,
+  CreateApiKeyBody,
+  DynamoDbCredential as DynamoDbCredentialShape,
+  GetUsageQuery,
+  GetUsageResult,
+  IssueDynamoDbCredentialBody,
+  RevokeApiKeyResult,
+  RewrapSecretsResult,
+  RotateApiKeyBody,
+} from '@holdfast/transport/http-api';
 import type { AdminRoutes } from '../http/admin-routes.ts';
 
 /** A role in a keyspace (`*`: in all), for the keys with a prefix. */
@@ -12,31 +22,31 @@ export interface Grant {
 /** Absent: no limit. */
 export interface ApiKeyLimits extends NonNullable<NewApiKey['limits']> {}
 
-export interface NewApiKey extends Omit<Json.CreateApiKeyBody, 'grants'> {
+export interface NewApiKey extends Omit<CreateApiKeyBody, 'grants'> {
   readonly grants: readonly Grant[];
 }
 
 /** An API key without its secret, as in the HTTP API. Times are in ISO 8601. */
-export interface ApiKey extends Json.ApiKey {}
+export interface ApiKey extends ApiKeyShape {}
 
 /** Something that an API key owns. The schedule of a job has no keyspace, and a webhook has the name of its queue. */
 export interface OwnedResource extends Readonly<RevokedApiKey['schedules'][number]> {}
 
 /** Its schedules have stopped. Its feeds, streams of DynamoDB and webhooks continue. */
-export interface RevokedApiKey extends Json.RevokeApiKeyResult {}
+export interface RevokedApiKey extends RevokeApiKeyResult {}
 
 /** Days are in UTC, as `2026-11-01`, and both are included. */
-export interface UsageQuery extends Json.GetUsageQuery {}
+export interface UsageQuery extends GetUsageQuery {}
 
 /** The usage of a tenant, as in the HTTP API. */
-export interface Usage extends Json.GetUsageResult {}
+export interface Usage extends GetUsageResult {}
 
-export interface NewDynamoDbCredential extends Json.IssueDynamoDbCredentialBody {}
+export interface NewDynamoDbCredential extends IssueDynamoDbCredentialBody {}
 
 /** A credential for the API of DynamoDB without its secret, as in the HTTP API. Times are in ISO 8601. */
-export interface DynamoDbCredential extends Json.DynamoDbCredential {}
+export interface DynamoDbCredential extends DynamoDbCredentialShape {}
 
-export interface RewrappedSecrets extends Json.RewrapSecretsResult {}
+export interface RewrappedSecrets extends RewrapSecretsResult {}
 
 const KEYS = '/v1/api-keys';
 const CREDENTIALS = '/v1/dynamodb-credentials';
@@ -68,7 +78,7 @@ export class Access {
    */
   async rotateKey(
     id: string,
-    options: CallOptions & Json.RotateApiKeyBody = {},
+    options: CallOptions & RotateApiKeyBody = {},
   ): Promise<ApiKey & { readonly key: string }> {
     const { deadlineMs, signal, ...body } = options;
     const target = `${KEYS}/${encodeURIComponent(id)}/rotations`;

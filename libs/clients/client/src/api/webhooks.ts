@@ -1,13 +1,13 @@
 import type { CallOptions } from '@holdfast/transport';
-import type * as Api from '@holdfast/transport/api';
+import type { GetWebhookResult, RotateWebhookSecretBody, SetWebhookBody } from '@holdfast/transport/api';
 import type { CoordinationRoutes } from '../http/coordination-routes.ts';
 import { namedPath, resourcePath } from '../http/rest-coordination.ts';
 
-export interface WebhookSettings extends Api.SetWebhookBody {}
+export interface WebhookSettings extends SetWebhookBody {}
 
-export interface Webhook extends Api.GetWebhookResult {}
+export interface Webhook extends GetWebhookResult {}
 
-export interface RotateOptions extends CallOptions, Api.RotateWebhookSecretBody {}
+export interface RotateOptions extends CallOptions, RotateWebhookSecretBody {}
 
 /**
  * The URLs to which gateways push the messages of queues, signed according to Standard Webhooks. All methods are for administrators

@@ -1,10 +1,10 @@
 import type { KeyspaceInfo, ReplicaState } from '@holdfast/control';
-import type * as Json from '@holdfast/transport/api-json';
+import type { GetKeyspaceReplicasResult, Keyspace } from '@holdfast/transport/http-api';
 
 /** A keyspace as a gateway describes it. */
-export type KeyspaceJson = Json.Keyspace;
+export type KeyspaceJson = Keyspace;
 
-export type ReplicaJson = Json.GetKeyspaceReplicasResult['replicas'][number];
+export type ReplicaJson = GetKeyspaceReplicasResult['replicas'][number];
 
 /** A keyspace in the HTTP API, and in the `--json` output of the command line. */
 export function keyspaceJson(info: KeyspaceInfo): KeyspaceJson {

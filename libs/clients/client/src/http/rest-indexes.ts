@@ -1,6 +1,6 @@
 import type { IndexFieldOption, IndexInfo, NewIndexOptions, VerifiedIndex, Indexes } from '@holdfast/control';
 import type { CallOptions } from '@holdfast/transport';
-import type { Index } from '@holdfast/transport/api-json';
+import type { Index } from '@holdfast/transport/http-api';
 import { fromJsonForm, toJsonForm } from '@holdfast/coordination';
 import type { AdminRequest, AdminRoutes } from './admin-routes.ts';
 

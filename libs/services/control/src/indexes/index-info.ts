@@ -14,7 +14,7 @@ import { COLUMNS, ALL_ELEMENTS } from '@holdfast/expression';
 import type { CallOptions } from '@holdfast/transport';
 import { HoldfastError, type IndexProgress } from '@holdfast/wire';
 import { type KeyspaceSchema, compileIndexCondition, toFieldTypes } from '@holdfast/query';
-import type * as Api from '@holdfast/transport/api';
+import type { CreateIndexBody, Index, VerifiedIndex as VerifiedIndexShape } from '@holdfast/transport/api';
 
 /**
  * A path into the documents as in statements, such as `address.city`, `tags[0]` or `items[*].sku`, or up to two of `LOWER`,
@@ -25,10 +25,10 @@ export type IndexFieldOption =
   | { readonly path: string; readonly order?: 'asc' | 'desc' | undefined };
 
 /** Options of a new index. */
-export interface NewIndexOptions extends CallOptions, Omit<Api.CreateIndexBody, 'fields'> {}
+export interface NewIndexOptions extends CallOptions, Omit<CreateIndexBody, 'fields'> {}
 
 /** An index and its state. */
-export interface IndexInfo extends Api.Index {}
+export interface IndexInfo extends Index {}
 
 export interface EnsuredIndex {
   readonly info: IndexInfo;
@@ -42,7 +42,7 @@ export interface EnsuredIndex {
 export const BUILDING = 'the build of the index has begun';
 
 /** The differences between an index and its rows. */
-export interface VerifiedIndex extends Api.VerifiedIndex {}
+export interface VerifiedIndex extends VerifiedIndexShape {}
 
 /** A definition as it is stored: the fields with their directions, and the condition, as the caller has written them, and their meaning. */
 export type RecordedDefinition = Pick<IndexRecord, 'fields' | 'where' | 'compiled'>;

@@ -18,12 +18,12 @@ import {
   VALUE_BYTES_MAX,
   ZONE_BYTES_MAX,
 } from '@holdfast/wire';
-import type * as Api from '@holdfast/transport/api';
+import type { UpdateKeyspaceBody } from '@holdfast/transport/api';
 import type { KeyspaceRepair, ReplicaState } from './leaderless-replicas.ts';
 import type { DefinitionOptions } from '../cluster-records.ts';
 
 /** Settings of a keyspace. */
-export interface KeyspaceSettings extends Omit<Api.UpdateKeyspaceBody, 'replicationFactor'> {}
+export interface KeyspaceSettings extends Omit<UpdateKeyspaceBody, 'replicationFactor'> {}
 
 /** A keyspace and its state. */
 export interface KeyspaceInfo extends Required<

@@ -1,7 +1,7 @@
 import type { KeyspaceId } from '@holdfast/io';
 import type { CallOptions } from '@holdfast/transport';
 import type { SchemaViolation } from '@holdfast/wire';
-import type * as Api from '@holdfast/transport/api';
+import type { KeyspaceSchema, ViolationPage as ViolationPageShape } from '@holdfast/transport/api';
 import type { DefinitionOptions } from '../cluster-records.ts';
 
 /** A JSON Schema of draft 2020-12, or its JSON text, in which numbers can have any precision. */
@@ -17,14 +17,14 @@ export interface RowViolation extends SchemaViolation {
 export interface CheckedRows extends Omit<ViolationPage, 'next'> {}
 
 /** The schema of a keyspace, with the result of its validation so far. */
-export interface SchemaInfo extends Omit<Api.KeyspaceSchema, 'schema'> {
+export interface SchemaInfo extends Omit<KeyspaceSchema, 'schema'> {
   readonly schema: object | boolean;
   /** The schema as JSON text, with the exact digits of its numbers. */
   readonly source: string;
 }
 
 /** One page of a check. It lists all of its invalid rows. */
-export interface ViolationPage extends Api.ViolationPage {}
+export interface ViolationPage extends ViolationPageShape {}
 
 export interface CheckOptions extends CallOptions {
   /** For a dry run: the schema to check against. Default: that of the keyspace. */

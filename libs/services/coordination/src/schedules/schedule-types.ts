@@ -1,8 +1,12 @@
-import type * as Api from '@holdfast/transport/api';
+import type {
+  GetQueueScheduleResult,
+  ListQueueSchedulesResult,
+  PutQueueScheduleBody,
+} from '@holdfast/transport/api';
 
-export interface ScheduleDefinition extends Api.PutQueueScheduleBody {}
+export interface ScheduleDefinition extends PutQueueScheduleBody {}
 
 /** Times are milliseconds since 1970. */
-export interface ScheduleInfo extends Api.GetQueueScheduleResult {}
+export interface ScheduleInfo extends GetQueueScheduleResult {}
 
-export interface SchedulePage extends Api.ListQueueSchedulesResult {}
+export interface SchedulePage extends ListQueueSchedulesResult {}

@@ -140,12 +140,16 @@ export function object(fields: Readonly<Record<string, Rule>>, ...required: read
     const isLiteral = isObject(value) && Object.getPrototypeOf(value) === Object.prototype;
     if (!isObject(value) || (!isLiteral && builtInClass(value) !== 'Object'))
       return ` must be an object, not ${describe(value)}`;
+    let visible = 0;
     for (const name in value) {
+      visible++;
       const problem = checkField(name, value[name]);
       if (problem !== undefined) return problem;
     }
-    // Requests, which have required properties, are frequent and have many names. Options are always searched.
-    const hidden = isLiteral && required.length > 0 ? undefined : hiddenField(value, names);
+    // The search costs more than all other checks, so a literal is spared it if it is a request, or shows all its properties.
+    const isPlain =
+      isLiteral && (required.length > 0 || Object.getOwnPropertyNames(value).length === visible);
+    const hidden = isPlain ? undefined : hiddenField(value, names);
     if (hidden !== undefined) return hidden;
     for (const name of required) if (value[name] === undefined) return `.${name} is required`;
     return undefined;

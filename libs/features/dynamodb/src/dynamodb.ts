@@ -18,7 +18,7 @@ type Handler = (call: Call, input: unknown) => Promise<object>;
 /** The API of DynamoDB and of DynamoDB Streams, version 2012-08-10, without its transport and its authentication. */
 export class DynamoDb {
   readonly #environment: Environment;
-  /** By the value of the header field `X-Amz-Target`. */
+  /** The operations, by the value of the header field `X-Amz-Target`. */
   readonly #handlers: ReadonlyMap<string, Handler>;
 
   constructor(cluster: Cluster) {

@@ -32,19 +32,22 @@ export class DynamoDbError extends Error {
   }
 }
 
+/** A `ValidationException` with this message. */
 export function invalid(message: string): DynamoDbError {
   return new DynamoDbError('ValidationException', message);
 }
 
+/** A `ValidationException` with the prefix that DynamoDB uses for the values of parameters. */
 export function invalidParameter(problem: string): DynamoDbError {
   return invalid(`One or more parameter values were invalid: ${problem}`);
 }
 
-/** For JSON that does not have the types of the request. */
+/** A `SerializationException`, for JSON that does not have the types of the request. */
 export function malformed(message: string): DynamoDbError {
   return new DynamoDbError('SerializationException', message);
 }
 
+/** A `ResourceNotFoundException`. Operations on items give no detail, as in DynamoDB. */
 export function notFound(detail?: string): DynamoDbError {
   const message = `Requested resource not found${detail === undefined ? '' : `: ${detail}`}`;
   return new DynamoDbError('ResourceNotFoundException', message);

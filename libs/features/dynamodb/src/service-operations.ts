@@ -5,6 +5,7 @@ import type { Call } from './requests/call.ts';
 const UNITS = 2 ** 31 - 1;
 const ENDPOINT_MINUTES = 24 * 60;
 
+/** `DescribeLimits`: reports quotas that no table reaches. */
 export function describeLimits(): Promise<object> {
   return Promise.resolve({
     AccountMaxReadCapacityUnits: UNITS,
@@ -14,7 +15,7 @@ export function describeLimits(): Promise<object> {
   });
 }
 
-/** The client stays with the address that it has used, which can be that of a load balancer. */
+/** `DescribeEndpoints`: the client stays with the address that it has used, which can be that of a load balancer. */
 export function describeEndpoints({ host }: Call): Promise<object> {
   return Promise.resolve({
     Endpoints: host === undefined ? [] : [{ Address: host, CachePeriodInMinutes: ENDPOINT_MINUTES }],

@@ -20,7 +20,7 @@ export interface StoreProblem {
   readonly detail?: string | undefined;
 }
 
-/** The SDKs retry `InternalServerError` and `ThrottlingException`, and nothing else. */
+/** Translates an error of the store. The SDKs retry `InternalServerError` and `ThrottlingException`, and nothing else. */
 export function toDynamoDbError({ code, status, retryable, title, detail }: StoreProblem): DynamoDbError {
   if (code === 'HF_KEYSPACE_NOT_FOUND') return notFound();
   const type = TYPES[code] ?? (retryable || status >= 500 ? 'InternalServerError' : 'ValidationException');

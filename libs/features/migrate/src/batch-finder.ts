@@ -2,9 +2,10 @@ import { EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { hasCode } from '@holdfast/wire';
 import { readColumn, type StatementAccess } from './statement-rows.ts';
 
+/** The extent of the keys that one transaction of a statement covers. */
 export interface Batch {
   readonly first: Uint8Array | undefined;
-  /** Undefined: that of the keyspace. */
+  /** The first key after the batch; undefined at the end of the keyspace. */
   readonly end: Uint8Array | undefined;
   readonly keys: number;
 }

@@ -1,5 +1,6 @@
-/** The keys of the first batch, and the most of any batch. */
+/** The number of keys in the first batch. */
 const KEYS_FIRST = 250;
+/** The maximum number of keys in a batch. */
 export const BATCH_KEYS_MAX = 4000;
 /** A batch grows while it changes at most this many rows, which is half of what one statement can. */
 const GROWING_ROWS_MAX = 250;
@@ -9,7 +10,7 @@ const WHOLE_ATTEMPTS_MAX = 3;
 
 /** Adapts the number of keys of a batch to the outcomes of earlier ones. */
 export class BatchSize {
-  /** Undefined: the whole statement is tried as one transaction. */
+  /** The number of keys in the next batch. Undefined: the whole statement is tried as one transaction. */
   keys: number | undefined;
   readonly #keysMax: number;
 

@@ -46,6 +46,7 @@ type KeyspaceIds = Readonly<Record<string, number>>;
 /** What to do with progress that was made in other keyspaces than those that now have their names. */
 export type IfReplaced = 'restart' | 'continue';
 
+/** A statement for {@link runInBatches}, and the row of the type `T` that stores its progress. */
 export interface BatchRun<T> extends StatementAccess {
   readonly client: StatementAccess['client'] & { readonly keyspaces: Pick<Client['keyspaces'], 'describe'> };
   /** For a statement whose text never changes, and whose client binds the names of its keyspaces to these ids. */
@@ -53,7 +54,7 @@ export interface BatchRun<T> extends StatementAccess {
   readonly sleep: (delayMs: number) => Promise<void>;
   readonly random: Random;
   readonly text: string;
-  /** JSON texts. */
+  /** The values of `$1`, `$2` and so on, as JSON texts. */
   readonly parameters: readonly string[];
   readonly checkpoint: Pick<Checkpoint<T>, 'read' | 'write'>;
   /** The progress in the row of the checkpoint; undefined before the first batch. @throws if the row is not that of this statement */
@@ -68,7 +69,11 @@ export interface BatchRun<T> extends StatementAccess {
   readonly betweenBatches?: () => Promise<void>;
 }
 
-/** @throws HoldfastError `HF_QUERY_INVALID` or `HF_QUERY_TOO_LARGE` unless the text is a valid INSERT, UPDATE or DELETE */
+/**
+ * Validates a statement without running it.
+ *
+ * @throws HoldfastError `HF_QUERY_INVALID` or `HF_QUERY_TOO_LARGE` unless the text is a valid INSERT, UPDATE or DELETE
+ */
 export function checkChange(text: string, parameters: readonly string[]): ChangeOutline {
   try {
     return outlineChange(text, parameters);
@@ -101,7 +106,7 @@ class Batches<T> {
   readonly #outline: ChangeOutline;
   readonly #finder: BatchFinder;
   readonly #size: BatchSize;
-  /** Those at the first batch of this run, or at its first look at earlier progress. */
+  /** The ids that the keyspaces of the statement had when this run first read them. */
   #ids: KeyspaceIds | undefined;
   /** See {@link BatchProgress.total}. Undefined until this run divides the statement. */
   #total: number | undefined;

@@ -18,7 +18,7 @@ export class Checkpoint<T> {
   readonly #client: Pick<Client, 'execute'>;
   readonly #place: { readonly keyspace: string | KeyspaceId; readonly key: Uint8Array };
   readonly #ttlMs: number | 'never';
-  /** Of the last read or write; 0 = there was no row. */
+  /** The revision of the last read or write; 0 = there was no row. */
   #revision = 0;
 
   /** @param ttlMs how long the row outlasts its last write */
@@ -33,12 +33,12 @@ export class Checkpoint<T> {
     this.#ttlMs = ttlMs;
   }
 
-  /** Of the row, at the last read or write. */
+  /** The revision of the row, at the last read or write. */
   get revision(): number {
     return this.#revision;
   }
 
-  /** Undefined when there is no row. @throws HoldfastError */
+  /** Reads the row, and remembers its revision. Undefined when there is no row. @throws HoldfastError */
   async read(): Promise<T | undefined> {
     const result = await this.#client.execute({
       kind: OpKind.get,

@@ -5,13 +5,14 @@ import type { Step } from './migration-step.ts';
 /** Most invalid rows that an error names. */
 const VIOLATIONS_MAX = 3;
 
+/** What {@link applyDefinition} needs from the run of a migration. */
 export interface DefinitionRun {
   readonly client: Pick<Client, 'keyspaces' | 'schemas' | 'statements'>;
   /** The lock of the run. Without it, a delayed request could undo the later statements of another run. */
   readonly fence: Fence;
   /** An earlier attempt may have had its effect. */
   readonly isRepeated: boolean;
-  /** Waits a moment before the next look at work in the background. It ends the run by throwing. */
+  /** Waits before a build or a validation is polled again. It ends the run by throwing. */
   readonly pause: () => Promise<void>;
 }
 

@@ -11,7 +11,7 @@ export type KeyspaceStatement = { readonly keyspace: string } & (
   | { readonly kind: 'dropSchema' }
 );
 
-/** By their names in the HTTP API. */
+/** The settings of a keyspace, by their names in the HTTP API. */
 const SETTINGS: ReadonlyMap<string, readonly [name: keyof KeyspaceSettings, kind: 'number' | 'string']> =
   new Map([
     ['default_ttl_ms', ['defaultTtlMs', 'number']],

@@ -1,5 +1,5 @@
 import type { Client, Lock } from '@holdfast/client';
-import type { Random } from '@holdfast/io';
+import { assert, type Random } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { type BatchProgress, runInBatches } from './batches.ts';
 import { Checkpoint } from './checkpoint.ts';
@@ -14,20 +14,22 @@ import { stamp } from './restore-impact.ts';
 /** The default keyspace of the records and of the lock. */
 export const MIGRATIONS_KEYSPACE = 'migrations';
 const LOCK_NAME = 'migrate';
-/** How long the lock outlasts a crash, and the interval of looks at a build or a validation, in milliseconds. */
+/** How long the lock outlasts a crash, and the interval at which a build or a validation is polled, in milliseconds. */
 const LOCK_TTL_MS = 10_000;
 const POLL_MS = 250;
 
+/** One migration in the result of a dry run. */
 export interface MigrationState {
   readonly version: number;
   readonly file: string;
   /** `partial`: it is running, or it has failed or was interrupted. `inconsistent`: after a restore, an operator must decide about it. */
   readonly state: 'pending' | 'partial' | 'applied' | 'inconsistent';
   readonly appliedAt: string | undefined;
-  /** Of the statement at which a partial migration stands. */
+  /** The progress of the statement at which a partial migration stands. */
   readonly progress: BatchProgress | undefined;
 }
 
+/** What a run reports to `onEvent`. */
 export type MigrateEvent =
   /** Another process has the lock. */
   | { readonly kind: 'waiting' }
@@ -41,12 +43,13 @@ export type MigrateEvent =
   /** @param changed the rows that its statements have changed, as far as this run has completed them */
   | { readonly kind: 'applied'; readonly migration: Migration; readonly changed: number };
 
+/** The settings of a run, with its clock and its randomness. */
 export interface MigrateOptions extends Decisions {
   readonly sleep: (delayMs: number) => Promise<void>;
   /** Milliseconds since 1970. */
   readonly wallMs: () => number;
   readonly random: Random;
-  /** Of the records and the lock. It is created if needed. */
+  /** The keyspace of the records and the lock. It is created if needed. */
   readonly keyspace: string;
   /** Apply no migration with a higher number. */
   readonly to?: number | undefined;
@@ -174,6 +177,10 @@ class MigrationRun {
         throw cause instanceof HoldfastError ? this.#locate(cause, step) : cause;
       }
     }
+    assert(
+      this.#record.done.length >= migration.steps.length,
+      'a migration is applied only after all its statements',
+    );
     await this.#save({ applied_at: this.#now(), begun: undefined, kept: undefined });
     this.#options.onEvent?.(
       isMarked ? { kind: 'marked', migration } : { kind: 'applied', migration, changed },

@@ -11,7 +11,7 @@ export interface Step {
   readonly text: string;
   /** The line of the file in which it begins, from 1. */
   readonly line: number;
-  /** Of its tokens and its schema, so that comments and layout can change. */
+  /** A digest of its tokens and its schema, so that comments and layout can change. */
   readonly digest: string;
   readonly action: Action;
 }

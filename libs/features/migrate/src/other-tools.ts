@@ -1,10 +1,13 @@
 /** The conventions of other migration tools. Each is understood or refused, because to SQL their directives are mere comments. */
 import { badRequest } from '@holdfast/wire';
 
-/** Of dbmate, goose, sql-migrate, node-pg-migrate, the npm package sqlite, and Play. They are matched against the text of a comment. */
+/**
+ * The up markers of dbmate, goose, sql-migrate, node-pg-migrate, the npm package sqlite, and Play. They are matched against the
+ * text of a comment.
+ */
 const UP =
   /^(?:migrate:\s*up(?:\s+transaction:false)?|\+\s*goose\s+up|\+\s*migrate\s+up(?:\s+notransaction)?|up(?:\s+migration)?:?|!ups)$/i;
-/** Also of tern and MyBatis, which have no marker for the beginning. Nobody writes one of these as prose. */
+/** The down markers of those tools, and of tern and MyBatis, which have no up marker. Nobody writes one of these as prose. */
 const DOWN =
   /^(?:(?:migrate:\s*|\+\s*(?:goose|migrate)\s+)down\b|!downs$|create above \/ drop below|\/\/\s*@undo\b)/i;
 /** After a statement, a comment with one of these words may head a section that undoes it. */

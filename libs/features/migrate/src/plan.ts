@@ -18,15 +18,17 @@ export interface Decisions {
   readonly markApplied?: readonly number[] | undefined;
 }
 
+/** A migration that has to run, or to be marked as applied. */
 export interface PlannedRun {
   readonly migration: Migration;
   /** Replaces the stored record before the run. */
   readonly record?: MigrationRecord | undefined;
-  /** Of the stored record on which the plan rests; 0: there is none. */
+  /** The revision of the stored record on which the plan rests; 0: there is none. */
   readonly revision: number;
   readonly isMarked?: boolean;
 }
 
+/** The numbers of the migrations that restores have undone completely. */
 export function listUndone(assessments: readonly Assessment[]): ReadonlySet<number> {
   return new Set(assessments.filter(({ impact }) => impact === 'undone').map(({ record }) => record.version));
 }
@@ -126,6 +128,7 @@ function undecidedError(detail: string): HoldfastError {
   return new HoldfastError('HF_CONFLICT', { detail, outcome: 'not_applied', retryable: false });
 }
 
+/** The effect of a statement, still without its revisions. */
 export function toEffect({ action }: Step): Effect {
   const { kind, keyspace } = action;
   return {
@@ -135,7 +138,10 @@ export function toEffect({ action }: Step): Effect {
   };
 }
 
-/** The data can have been repaired at any time until now, so a later rollback to a moment in between is reported. */
+/**
+ * The record for `--mark-applied`. The data can have been repaired at any time until now, so a later rollback to a moment in
+ * between is reported.
+ */
 function toMarked(
   { version, file, steps }: Migration,
   found: Assessment | undefined,

@@ -13,10 +13,11 @@ import {
 /** The keys of the records begin with it, so that the keyspace can have other rows. */
 export const RECORD_PREFIX = 'migration/';
 
+/** The records of one application's migrations, compared with the restores of all keyspaces. */
 export interface History {
-  /** In the order of their numbers. */
+  /** The recorded migrations, in the order of their numbers. */
   readonly assessments: readonly Assessment[];
-  /** Of the records, by their numbers. */
+  /** The revisions of the records, by their numbers. */
   readonly revisions: ReadonlyMap<number, number>;
   /** The revision of the latest restore of any keyspace; 0: none. */
   readonly restoredAt: number;
@@ -24,12 +25,13 @@ export interface History {
   readonly undecided: ReadonlyMap<string, number>;
 }
 
+/** What the report of a restore needs to know about one recorded migration. */
 export interface RecordState {
   readonly version: number;
   readonly file: string;
   readonly isComplete: boolean;
   readonly impact: Impact;
-  /** Those that it has changed. */
+  /** The keyspaces that the migration has changed. */
   readonly keyspaces: readonly string[];
 }
 
@@ -84,7 +86,10 @@ async function toHistory(client: Client, keyspace: string, rows: readonly Row[])
   };
 }
 
-/** For a restore, which has no files and tries every keyspace. Empty if the rows under the prefix are not records. */
+/**
+ * Reads the records for a restore, which has no files and tries every keyspace. Empty if the rows under the prefix are not
+ * records.
+ */
 export async function inspectRecords(client: Client, keyspace: string): Promise<readonly RecordState[]> {
   try {
     const rows = await readRows(client, keyspace);

@@ -1,6 +1,6 @@
 import { base64Url, pureKernels, utf8 } from '@holdfast/io';
 
-/** About 50 MB. */
+/** The maximum number of digests in memory, which take about 50 MB. */
 const DIGESTS_MAX = 500_000;
 const DIGEST_BYTES = 16;
 

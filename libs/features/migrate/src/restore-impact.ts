@@ -7,6 +7,7 @@ import { STATEMENTS_MAX } from './migration-files.ts';
 /** `split`: some statements were undone completely, and the others not at all. `mixed`: it is not safe to repeat them. */
 export type Impact = 'intact' | 'undone' | 'split' | 'mixed';
 
+/** A record, and what restores have done to its migration. */
 export interface Assessment {
   readonly record: MigrationRecord;
   readonly impact: Impact;
@@ -72,6 +73,8 @@ export function findAheadOfRecords(
 }
 
 /**
+ * Compares the revisions of each statement with the restores of its keyspace.
+ *
  * @param records with all revisions filled in
  * @param restores by the names of the keyspaces
  * @param unrecorded see {@link findUnrecordedStates}

@@ -19,6 +19,7 @@ import {
 } from '@holdfast/transport';
 import { Condition, Consistency, HoldfastError, OpKind } from '@holdfast/wire';
 
+/** A decoded record, with the revision that a compare-and-set of it must name. */
 export interface StoredRecord<R> {
   readonly record: R;
   readonly revision: Revision;

@@ -13,7 +13,7 @@ import {
 } from '@holdfast/wire';
 import { ClusterRecords } from './cluster-records.ts';
 
-/** The pause between two looks at the record of a call that is in progress, in milliseconds. */
+/** The interval at which the record of a running call is polled, in milliseconds. */
 const POLL_MS = 50;
 const REPEATED = 'another copy of this request may have been applied';
 
@@ -133,7 +133,7 @@ export class RecordedCalls {
     }
   }
 
-  /** Undefined if there is no record. @param keyspace that of {@link RecordedCall.openKeyspace} */
+  /** Reads the outcome of a call. Undefined if there is no record. @param keyspace that of {@link RecordedCall.openKeyspace} */
   async find(
     idempotencyKey: Uint8Array,
     options: CallOptions,
@@ -166,7 +166,10 @@ function toOutcome(ending: Ending | undefined): Outcome {
   return 'code' in ending ? ending.outcome : 'applied';
 }
 
-/** Undefined if the call may be executed again. A denial leaves no record, so that callers without rights cannot fill the disks. */
+/**
+ * What the record of a failed call stores. Undefined if the call may be executed again. A denial leaves no record, so that
+ * callers without rights cannot fill the disks.
+ */
 function toEnding(error: unknown): Ending | undefined {
   if (!(error instanceof HoldfastError)) return { code: 'HF_INTERNAL', outcome: 'unknown' };
   const { code, outcome, detail, retryable } = error;

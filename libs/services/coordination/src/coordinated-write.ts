@@ -58,6 +58,12 @@ export function isCoordinated({ lease, fence, transaction }: Operation): boolean
   );
 }
 
+/**
+ * Executes a write for which {@link isCoordinated} is true.
+ *
+ * @throws HoldfastError as its transaction; `HF_LOCK_NOT_HELD`, `HF_LEASE_NOT_FOUND` or `HF_RECEIPT_STALE` if an internal check
+ * fails
+ */
 export async function executeCoordinated(write: Operation, parts: Parts, call: Call): Promise<OpResult> {
   const operation = isKeyWrite(write) ? toKeyTransaction(write, 'read') : write;
   assert(operation.kind === OpKind.transaction, 'no other kind has leases, fences or messages');

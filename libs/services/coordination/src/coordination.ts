@@ -55,7 +55,7 @@ import type { MESSAGE_STATES } from './limits.ts';
 import type { NamesPage } from './list-names.ts';
 import type { ScheduleDefinition, ScheduleInfo, SchedulePage } from './schedules/schedule-types.ts';
 
-/** A request that waits can last for its `waitMs` and one `deadlineMs`. */
+/** The options of every request. A request that waits can last for its `waitMs` and one `deadlineMs`. */
 export interface RequestOptions
   extends CallOptions, Pick<Operation, 'tenant' | 'meter' | 'leaseTenant' | 'repeatedSince'> {
   /** For gateways: whether the caller may read all keys with this prefix, in the keyspace of the queue. Default: it may. */
@@ -66,15 +66,18 @@ export interface RequestOptions
   readonly owner?: Owner | undefined;
 }
 
-/** For the requests that are one transaction, which can be repeated under an idempotency key. */
+/** The options for the requests that are one transaction, which can be repeated under an idempotency key. */
 export interface WriteOptions extends RequestOptions, Idempotency {}
 
+/** A lease that has been granted or renewed. */
 export interface LeaseGrant extends GrantLeaseResult {}
 
+/** A lease, with everything that ends together with it. */
 export interface LeaseInfo extends Omit<GetLeaseResult, 'keys'> {
   readonly keys: readonly { readonly keyspace: string; readonly key: Uint8Array }[];
 }
 
+/** The options for ending a lease before it expires. */
 export interface RevokeOptions extends RequestOptions {
   /** Called for each attached key, and for the name of each lock as UTF-8. It throws to refuse the revocation. */
   readonly permit?: ((keyspace: string, key: Uint8Array) => void) | undefined;
@@ -83,84 +86,109 @@ export interface RevokeOptions extends RequestOptions {
 /** Holders of a `shared` lock exclude only other modes. A `counting` lock has at most `permits` holders. */
 export type LockMode = NonNullable<AcquireRequest['mode']>;
 
+/** A request for a lock, or a candidacy in an election. */
 export interface AcquireRequest extends LockName, AcquireLockBody {}
 
+/** The proof that a request holds its lock. */
 export interface LockGrant extends AcquireLockResult {}
 
-/** Exactly one of `token` and `requestId`. */
+/** Names the request to end, by exactly one of `token` and `requestId`. */
 export interface ReleaseRequest extends LockName, ReleaseLockBody {}
 
+/** A request for the state of a lock, which can wait for a change of its holder. */
 export interface InspectLockRequest extends LockName, GetLockQuery {}
 
+/** The holders and waiters of a lock at one revision. */
 export interface LockState extends GetLockResult {}
 
+/** The result of enqueuing one message. */
 export interface Enqueued extends Readonly<EnqueueMessagesResult['messages'][number]> {}
 
+/** A request for the next ready messages of a queue. */
 export interface ReceiveRequest extends Named, ReceiveMessagesBody {}
 
+/** What receivers and listings show of a message. */
 export interface MessageInfo extends Omit<ListedMessage, 'dueAtMs'> {}
 
+/** One delivery of a message. */
 export interface ReceivedMessage extends Readonly<ReceiveMessagesResult['messages'][number]> {}
 
+/** Returns a delivered message to its queue after a failure. */
 export interface RetryRequest extends Named, RetryMessageBody {}
 
 /** Selects dead letters: those with `ids`, or else the first `limit`. */
 export interface DeadLetterSelection extends Named, RedriveMessagesBody {}
 
+/** The numbers of messages in each state, at one revision. */
 export interface QueueStats extends GetQueueResult {}
 
 /** See {@link QueueStats}. */
 export type MessageState = (typeof MESSAGE_STATES)[number];
 
+/** A request for one page of the messages in one state. */
 export interface ListMessagesRequest extends Named, ListMessagesQuery {}
 
+/** A message in a listing, which has no receipt. */
 export interface ListedMessage extends Readonly<MessagePage['messages'][number]> {}
 
+/** One page of the messages of a queue. */
 export interface MessagePage extends ListMessagesResult {}
 
+/** A request for one page of the queues, schedules or feeds of a keyspace. */
 export interface ListQueuesRequest extends Pick<Named, 'keyspace'>, ListQueuesQuery {}
 
+/** Identifies a message by its queue and its id. */
 export interface MessageReference extends Named, CancelMessageBody {}
 
+/** The result of cancelling or rescheduling a message. */
 export interface MessageChange extends CancelMessageResult {}
 
+/** The result of replacing a message by its deduplication id. */
 export interface Replaced extends ReplaceMessageResult {}
 
+/** A request to remove all messages of a queue. */
 export interface PurgeRequest extends Named {
   /** Also forgets the queue and its deduplication ids. */
   readonly deletesQueue?: boolean | undefined;
 }
 
+/** The progress of one request to purge a queue. */
 export interface Purged extends PurgeQueueResult {}
 
+/** A request for units of a rate limit. Each request carries the rate, so a limit needs no creation. */
 export interface RateLimitRequest extends Named, TakeRateLimitBody {}
 
+/** The decision of a rate limit, and its state afterwards. */
 export interface RateLimitResult extends TakeRateLimitResult {}
 
 /**
- * Every method fails with `HF_BAD_REQUEST` for values beyond the limits in `limits.ts`, before anything is changed. Those with a
- * keyspace fail with `HF_KEYSPACE_NOT_FOUND`, or with `HF_UNSUPPORTED` if it is leaderless.
+ * The operations on leases, locks, queues, feeds, schedules and rate limits. Every method fails with `HF_BAD_REQUEST` for
+ * values beyond the limits in `limits.ts`, before anything is changed. Those with a keyspace fail with `HF_KEYSPACE_NOT_FOUND`,
+ * or with `HF_UNSUPPORTED` if it is leaderless.
  */
 export interface Coordination {
-  /** @param ttlMs LEASE_TTL_MS_MIN to LEASE_TTL_MS_MAX. The lease belongs to `options.leaseTenant`. */
+  /** Creates a lease. @param ttlMs LEASE_TTL_MS_MIN to LEASE_TTL_MS_MAX. The lease belongs to `options.leaseTenant`. */
   grantLease(ttlMs: number, options?: WriteOptions): Promise<LeaseGrant>;
-  /** @throws HoldfastError `HF_LEASE_NOT_FOUND` */
+  /** Restarts the time to live of a lease. @throws HoldfastError `HF_LEASE_NOT_FOUND` */
   renewLease(id: number, options?: RequestOptions): Promise<LeaseGrant>;
-  /** @throws HoldfastError `HF_LEASE_NOT_FOUND` */
+  /** Lists the keys and locks of a lease. @throws HoldfastError `HF_LEASE_NOT_FOUND` */
   inspectLease(id: number, options?: RequestOptions): Promise<LeaseInfo>;
   /** Deletes its keys and releases its locks, at the returned revision. @throws HoldfastError `HF_LEASE_NOT_FOUND` */
   revokeLease(id: number, options?: RevokeOptions): Promise<{ readonly revision: number }>;
 
   /**
-   * Requests are granted in the order of their arrival.
+   * Acquires a lock. Requests are granted in the order of their arrival.
    *
-   * @throws HoldfastError `HF_LOCK_BUSY` at the end of the wait; `HF_LEASE_NOT_FOUND`; `HF_LOCK_NOT_HELD` when the request has been
-   *   released or its own lease has ended; `HF_QUOTA_EXCEEDED` when the lock has LOCK_REQUESTS_MAX requests
+   * @throws HoldfastError `HF_LOCK_BUSY` at the end of the wait; `HF_LEASE_NOT_FOUND`; `HF_LOCK_NOT_HELD` when the request has
+   * been released or its own lease has ended; `HF_QUOTA_EXCEEDED` when the lock has LOCK_REQUESTS_MAX requests
    */
   acquire(request: AcquireRequest, options?: RequestOptions): Promise<LockGrant>;
   /** Renews the lease of a grant. @throws HoldfastError `HF_LOCK_NOT_HELD` */
   renewLock(fence: Fence, options?: RequestOptions): Promise<LockGrant & { readonly validForMs: number }>;
-  /** `released` is false if the request had already ended. An idempotency key is only possible with a token. */
+  /**
+   * Releases a lock, or withdraws a waiting request. `released` is false if the request had already ended. An idempotency key
+   * is only possible with a token.
+   */
   release(request: ReleaseRequest, options?: WriteOptions): Promise<{ readonly released: boolean }>;
   inspectLock(request: InspectLockRequest, options?: RequestOptions): Promise<LockState>;
 
@@ -170,7 +198,7 @@ export interface Coordination {
     messages: readonly NewMessage[],
     options?: WriteOptions,
   ): Promise<readonly Enqueued[]>;
-  /** Returns no messages if none became ready during the wait. */
+  /** Delivers ready messages. Returns no messages if none became ready during the wait. */
   receive(request: ReceiveRequest, options?: RequestOptions): Promise<readonly ReceivedMessage[]>;
   /** Sets the visibility timeout anew, counted from now. @throws HoldfastError `HF_RECEIPT_STALE` */
   extend(delivery: Delivery, visibilityMs: number, options?: RequestOptions): Promise<void>;
@@ -188,7 +216,7 @@ export interface Coordination {
     selection: DeadLetterSelection,
     options?: RequestOptions,
   ): Promise<{ readonly ids: readonly string[] }>;
-  /** It ends visibility timeouts that have passed, like a receive. */
+  /** Counts the messages of a queue. It ends visibility timeouts that have passed, like a receive. */
   queueStats(queue: Named, options?: RequestOptions): Promise<QueueStats>;
   /** The messages in one state, without receiving them. Ready and delayed ones are in the order of delivery. Pages are no snapshot. */
   listMessages(request: ListMessagesRequest, options?: RequestOptions): Promise<MessagePage>;
@@ -203,14 +231,14 @@ export interface Coordination {
   putFeed(request: FeedRequest, options?: RequestOptions): Promise<FeedInfo>;
   /** Starts a failed feed again at the present. @throws HoldfastError `HF_FEED_NOT_FOUND`; `HF_CONFLICT` if it has not failed */
   restartFeed(request: FeedRestart, options?: RequestOptions): Promise<FeedInfo>;
-  /** Undefined if there is none. */
+  /** The state of a feed; undefined if there is none. */
   getFeed(feed: Named, options?: RequestOptions): Promise<FeedInfo | undefined>;
-  /** Its messages stay in their queue. `deleted` is false if there was none. */
+  /** Deletes a feed. Its messages stay in their queue. `deleted` is false if there was none. */
   deleteFeed(feed: Named, options?: RequestOptions): Promise<{ readonly deleted: boolean }>;
   listFeeds(request: ListQueuesRequest, options?: RequestOptions): Promise<FeedPage>;
   /** Removes a message that is neither in flight nor dead. */
   cancelMessage(message: MessageReference, options?: RequestOptions): Promise<MessageChange>;
-  /** Makes such a message due in `delayMs` milliseconds. It keeps its id, and its place in its group. */
+  /** Makes a waiting message due in `delayMs` milliseconds. It keeps its id, and its place in its group. */
   reschedule(message: MessageReference, delayMs: number, options?: RequestOptions): Promise<MessageChange>;
   /** Adds a message, and atomically cancels the last one with its deduplication id if that is still waiting. */
   replaceMessage(queue: Named, message: NewMessage, options?: RequestOptions): Promise<Replaced>;
@@ -223,9 +251,9 @@ export interface Coordination {
    * @throws HoldfastError `HF_QUOTA_EXCEEDED` if the keyspace or the cluster has too many
    */
   putSchedule(request: Named & ScheduleDefinition, options?: RequestOptions): Promise<ScheduleInfo>;
-  /** Undefined if there is none. */
+  /** The state of a schedule; undefined if there is none. */
   getSchedule(schedule: Named, options?: RequestOptions): Promise<ScheduleInfo | undefined>;
-  /** Its messages stay in their queue. `deleted` is false if there was none. */
+  /** Deletes a schedule. Its messages stay in their queue. `deleted` is false if there was none. */
   deleteSchedule(schedule: Named, options?: RequestOptions): Promise<{ readonly deleted: boolean }>;
   /**
    * Skips its occurrences until it is resumed, even if it is put again.
@@ -247,7 +275,10 @@ export interface Coordination {
   runSchedule(schedule: Named, options?: RequestOptions): Promise<{ readonly id: string }>;
   listSchedules(request: ListQueuesRequest, options?: RequestOptions): Promise<SchedulePage>;
 
-  /** A denied request takes nothing. One that is repeated after a lost response can take its units twice. */
+  /**
+   * Takes units of a rate limit. A denied request takes nothing. One that is repeated after a lost response can take its units
+   * twice.
+   */
   take(request: RateLimitRequest, options?: RequestOptions): Promise<RateLimitResult>;
   /** Whether this request would be allowed, without taking anything. */
   inspectRateLimit(request: RateLimitRequest, options?: RequestOptions): Promise<RateLimitResult>;

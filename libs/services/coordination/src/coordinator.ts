@@ -48,7 +48,7 @@ type Result<Method extends keyof Coordination> = ReturnType<Coordination[Method]
 
 /** {@link Coordination} over connections to the nodes. It has no state that matters, so any number of them can work together. */
 export class Coordinator implements Coordination {
-  /** For the streams of DynamoDB. They have no routes of their own. */
+  /** The change logs for the streams of DynamoDB. They have no routes of their own. */
   readonly changeLogs: ChangeLogs;
   readonly feedRecovery: FeedRecovery;
   readonly jobSchedules: JobSchedules;
@@ -339,7 +339,10 @@ export class Coordinator implements Coordination {
   }
 }
 
-/** For requests that keep or end a grant, which would expire while they wait behind an overload of their own tenant. */
+/**
+ * Raises the priority for requests that keep or end a grant, which would expire while they wait behind an overload of their own
+ * tenant.
+ */
 function asUrgent(options: RequestOptions | undefined): RequestOptions | undefined {
   return options?.tenant === undefined ? options : { ...options, tenant: toUrgentTenant(options.tenant) };
 }

@@ -3,6 +3,7 @@ import { type Clock, PeriodicTask } from '@holdfast/io';
 /** How often a node checks whether it is responsible, in milliseconds. */
 const CHECK_MS = 250;
 
+/** The handle of {@link runWhile}. */
 export interface Duty<Work> {
   /** Undefined while this process is not responsible. */
   readonly work: Work | undefined;

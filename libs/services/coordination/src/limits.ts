@@ -34,6 +34,7 @@ export const ATTEMPTS_MAX = 10_000;
 export const DELAY_MS_MAX: number = 366 * 24 * HOUR_MS;
 /** A visibility timeout, in milliseconds: twelve hours. */
 export const VISIBILITY_MS_MAX: number = 12 * HOUR_MS;
+/** The default visibility timeout, in milliseconds. */
 export const VISIBILITY_MS_DEFAULT = 30_000;
 /** The back-off between two attempts of a message, in milliseconds: an hour. */
 export const BACKOFF_MS_MAX: number = HOUR_MS;
@@ -47,6 +48,7 @@ export const KEYSPACE_SCHEDULES_MAX = 1000;
 export const CLUSTER_SCHEDULES_MAX = 100_000;
 /** How late an occurrence of a schedule can be enqueued, in milliseconds. The shortest window outlasts a failover. */
 export const CATCH_UP_MS_MIN = 10_000;
+/** The default for how late an occurrence can be enqueued, in milliseconds. */
 export const CATCH_UP_MS_DEFAULT: number = 24 * HOUR_MS;
 
 /** The change feeds of one keyspace. */
@@ -55,6 +57,7 @@ export const FEEDS_PER_KEYSPACE_MAX = 16;
 export const FEEDS_PER_CLUSTER_MAX = 1000;
 /** The prefix of a change feed, in bytes of UTF-8. Each of its messages stores it. */
 export const FEED_PREFIX_BYTES_MAX = 1024;
+/** The default number of messages in its queue at which a change feed waits. */
 export const FEED_BACKLOG_DEFAULT = 100_000;
 /** The highest setting for the messages in its queue at which a change feed waits. */
 export const FEED_BACKLOG_MAX = 100_000_000;
@@ -62,19 +65,21 @@ export const FEED_BACKLOG_MAX = 100_000_000;
 export const FEED_OVERFLOW_BYTES_MAX: number = 1024 * 1024 * 1024;
 /** The lowest setting for the lag at which a change feed fails, in milliseconds. */
 export const FEED_LAG_MS_MIN = 60_000;
+/** The default lag at which a change feed fails, in milliseconds. */
 export const FEED_LAG_MS_DEFAULT: number = 24 * HOUR_MS;
 /** The highest setting for the lag at which a change feed fails, and so for the history that it holds, in milliseconds. */
 export const FEED_LAG_MS_MAX: number = 7 * 24 * HOUR_MS;
 
+/** The states by which messages are counted and listed. */
 export const MESSAGE_STATES = ['ready', 'delayed', 'blocked', 'in_flight', 'dead'] as const;
 
-/** @throws HoldfastError `HF_BAD_REQUEST` */
+/** Refuses anything but an integer from `min` to `max`. @throws HoldfastError `HF_BAD_REQUEST` */
 export function checkInteger(what: string, value: number, min: number, max = Number.MAX_SAFE_INTEGER): void {
   if (!Number.isInteger(value) || value < min || value > max)
     throw badRequest(`${what} must be an integer from ${min} to ${max}`);
 }
 
-/** @throws HoldfastError `HF_BAD_REQUEST` */
+/** Refuses a name that is empty or too long, or has control characters. @throws HoldfastError `HF_BAD_REQUEST` */
 export function checkName(what: string, name: string): void {
   const bytes = name.length > NAME_BYTES_MAX ? 0 : (encodeUtf8(name)?.length ?? 0);
   if (bytes === 0 || bytes > NAME_BYTES_MAX || /\p{Cc}/u.test(name))

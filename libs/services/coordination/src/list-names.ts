@@ -11,6 +11,7 @@ const SCAN_ROWS_MAX = 256;
 /** In the key of a lock, this byte after the name marks a request; other rows only remember past requests. */
 const REQUEST_MARK = 2;
 
+/** A request for one page of {@link listNames}. */
 export interface NamesRequest {
   /** The name of the internal keyspace, from `companionName`. */
   readonly companion: string;
@@ -21,8 +22,9 @@ export interface NamesRequest {
   readonly limit: number;
 }
 
+/** One page of the names of queues, locks or elections. */
 export interface NamesPage {
-  /** In the order of their UTF-8 bytes. */
+  /** The names, in the order of their UTF-8 bytes. */
   readonly names: readonly string[];
   /** Absent on the last page. A page can have fewer names than the limit, or none, and still have one. */
   readonly next?: string;

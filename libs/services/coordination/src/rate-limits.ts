@@ -28,7 +28,7 @@ const SAMPLE_DELAY_MS_MAX = 100;
 interface Rate {
   /** The time in which one unit is replenished. */
   readonly intervalUs: number;
-  /** The time in which the whole burst is. */
+  /** The time in which the whole burst is replenished. */
   readonly capacityUs: number;
   readonly costUs: number;
 }
@@ -72,6 +72,7 @@ function toResult(
   };
 }
 
+/** The requests for rate limits. Each limit is one row, which expires when all its units are replenished. */
 export class RateLimits {
   readonly #directory: Directory;
   /** The time of the latest revision, and the local clocks when it arrived. */

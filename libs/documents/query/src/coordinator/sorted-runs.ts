@@ -1,4 +1,4 @@
-import { type Clock, EMPTY_BYTES, equalBytes } from '@holdfast/io';
+import { assert, type Clock, EMPTY_BYTES, equalBytes } from '@holdfast/io';
 import { sizeOfRow } from '../execute/top-rows.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
 import type { SelectPage } from './result-page.ts';
@@ -138,6 +138,7 @@ export class SortedRuns {
   /** A page of the run, which stays in memory unless the result ends there. */
   #take(key: string, run: Run, first: number, rowsMax: number, kind: SelectPlan['kind']): SelectPage {
     const { from, page } = run;
+    assert(first < page.rows.length, 'a page begins within its run');
     const end = findPageEnd(page, first, rowsMax);
     const taken = { ...page, rows: page.rows.slice(first, end), orders: page.orders.slice(first, end) };
     if (end >= page.rows.length && page.position === undefined) this.#delete(key);
@@ -180,6 +181,7 @@ export class SortedRuns {
     }
     const held = (tenant: Tenant): number => this.#stored.of(tenant) + this.#reserved.of(tenant);
     while (this.#stored.total + this.#reserved.total > this.#bytesMax) {
+      assert(this.#runs.size > 0, 'the reservations alone fit into the memory');
       const largest = this.#stored.tenants.reduce((a, b) => (held(b) > held(a) ? b : a));
       for (const [key, { tenant }] of this.#runs) {
         if (tenant !== largest) continue;
@@ -213,6 +215,7 @@ class TenantBytes {
   add(tenant: Tenant, bytes: number): void {
     this.total += bytes;
     const own = this.of(tenant) + bytes;
+    assert(own >= 0, 'a tenant releases no more memory than it holds');
     if (own === 0) this.#bytes.delete(tenant);
     else this.#bytes.set(tenant, own);
   }

@@ -1,3 +1,4 @@
+import { assert } from '@holdfast/io';
 import { compareOrders, type Pacing } from '@holdfast/expression';
 import { RESULT_CHARS_ENOUGH } from './result-size.ts';
 import { type ResultRow, sizeOfRow } from './top-rows.ts';
@@ -74,6 +75,7 @@ export class RunSorter {
       chars += sizeOfRow(row);
       bytes += measureRow(row);
     }
+    assert(this.#parts.length === 1, 'no rows are added during a merge');
     if (count < this.#parts[0].length) this.cutoff = rows[count - 1].order;
     this.#parts = [rows.slice(0, count)];
     this.#bytes = bytes;

@@ -1,3 +1,4 @@
+import { assert } from '@holdfast/io';
 import { compareOrders, CostError } from '@holdfast/expression';
 import { RESULT_CHARS_ENOUGH, ROW_CHARS_MAX } from './result-size.ts';
 
@@ -70,6 +71,7 @@ export class TopRows {
   }
 
   sorted(): readonly ResultRow[] {
+    assert(this.#heap.length <= this.#rowsMax, 'the heap keeps no more rows than were requested');
     return this.#heap.toSorted((a, b) => compareOrders(a.order, b.order));
   }
 

@@ -22,6 +22,7 @@ import {
   type PathSyntax,
 } from './syntax.ts';
 
+/** The members of a request that define its `#name` and `:value` placeholders, before validation. */
 export interface Placeholders {
   readonly ExpressionAttributeNames?: Readonly<Record<string, unknown>> | undefined;
   readonly ExpressionAttributeValues?: Readonly<Record<string, unknown>> | undefined;
@@ -107,7 +108,7 @@ export class Binder {
     return paths;
   }
 
-  /** Call this after the last expression. */
+  /** Refuses placeholders that no expression has used. Call this after the last expression. */
   checkAllUsed(): void {
     if (this.#used.size === this.#names.size + this.#values.size) return;
     for (const [kind, placeholders] of Object.entries({ Names: this.#names, Values: this.#values })) {

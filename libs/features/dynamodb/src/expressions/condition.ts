@@ -11,7 +11,8 @@ import {
 import { type Condition, EvaluationBudget, type Operand, resolvePath, type Test } from './expression.ts';
 
 /**
- * The logic has two values: a test of a missing attribute, or of values of different types, is false. So `<>` is true for them.
+ * Evaluates a condition for an item. The logic has two values: a test of a missing attribute, or of values of different types,
+ * is false. So `<>` is true for them.
  *
  * @param item undefined counts as an item without attributes
  * @throws DynamoDbError beyond the budget

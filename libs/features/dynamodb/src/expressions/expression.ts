@@ -6,12 +6,15 @@ import type { Item, Value } from '../values/attribute-value.ts';
 /** The name of an attribute, followed by names in maps and positions in lists. */
 export type Path = readonly (string | number)[];
 
+/** An attribute, its size, a constant, or a function of further operands. Only updates have such functions. */
 export type Operand =
   | { readonly kind: 'path' | 'size'; readonly path: Path }
   | { readonly kind: 'value'; readonly value: Value }
   | { readonly kind: 'if_not_exists' | 'list_append' | '+' | '-'; readonly operands: readonly Operand[] };
 
+/** The binary comparisons. Only strings, numbers and binary values have an order. */
 export type Comparator = '=' | '<>' | '<' | '<=' | '>' | '>=';
+/** The functions that are conditions by themselves. */
 export type Predicate =
   | 'attribute_exists'
   | 'attribute_not_exists'
@@ -19,23 +22,26 @@ export type Predicate =
   | 'begins_with'
   | 'contains';
 
+/** A leaf of a condition. The binder has checked the number of its operands. */
 export interface Test {
   readonly kind: 'test';
   readonly name: Comparator | Predicate | 'BETWEEN' | 'IN';
   readonly operands: readonly Operand[];
 }
 
+/** A condition expression, a filter or a key condition, as a tree of tests. */
 export type Condition =
   | Test
   | { readonly kind: 'and' | 'or'; readonly operands: readonly Condition[] }
   | { readonly kind: 'not'; readonly operand: Condition };
 
-/** No path of an update is a prefix of another one. */
+/** One change of an update expression. No path of an update is a prefix of another one. */
 export type Action =
   | { readonly name: 'SET'; readonly path: Path; readonly operand: Operand }
   | { readonly name: 'ADD' | 'DELETE'; readonly path: Path; readonly value: Value }
   | { readonly name: 'REMOVE'; readonly path: Path };
 
+/** The value at a path; undefined if a step is missing, or leads into a value of another type. */
 export function resolvePath(item: Item | undefined, path: Path): Value | undefined {
   let value: Value | undefined = item && { M: item };
   for (const step of path) value = typeof step === 'number' ? value?.L?.[step] : value?.M?.[step];

@@ -12,6 +12,7 @@ const MIRRORED: Readonly<Record<string, KeyTest['name']>> = {
   '=': '=',
 };
 
+/** The comparison of one key attribute with constants. */
 export interface KeyTest {
   readonly name: (typeof SORT_TESTS)[number];
   /** Two for `BETWEEN`, otherwise one. */
@@ -29,8 +30,10 @@ export interface KeyCondition {
 }
 
 /**
- * @throws DynamoDbError unless it has an equality for each attribute of the partition key, and tests the attributes of the sort key
- * from the left, all but the last one for equality
+ * Interprets the key condition of a `Query`.
+ *
+ * @throws DynamoDbError unless it has an equality for each attribute of the partition key, and tests the attributes of the sort
+ * key from the left, all but the last one for equality
  */
 export function toKeyCondition(condition: Condition, schema: KeySchema): KeyCondition {
   const tests = new Map<string, KeyTest>();

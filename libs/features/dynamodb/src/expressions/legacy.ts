@@ -45,7 +45,7 @@ const attributeUpdate = z.object({
 type Members = z.output<typeof attributeMap> | undefined;
 type Junction = 'AND' | 'OR' | undefined;
 
-/** `KeyConditions`, `QueryFilter` and `ScanFilter`. @throws DynamoDbError */
+/** Converts `KeyConditions`, `QueryFilter` and `ScanFilter`. @throws DynamoDbError */
 export function readComparisons(
   parameter: string,
   members: Members,
@@ -57,7 +57,7 @@ export function readComparisons(
   return join(conditions, junction);
 }
 
-/** @throws DynamoDbError */
+/** Converts `Expected` to a condition; undefined if it is empty. @throws DynamoDbError */
 export function readExpected(members: Members, junction: Junction): Condition | undefined {
   const conditions = readMembers('Expected', members, expectation).map(([name, one]) => {
     const { ComparisonOperator: operator, AttributeValueList: list, Value: value, Exists: exists } = one;
@@ -76,7 +76,7 @@ export function readExpected(members: Members, junction: Junction): Condition | 
   return join(conditions, junction);
 }
 
-/** @throws DynamoDbError */
+/** Converts `AttributeUpdates` to actions. @throws DynamoDbError */
 export function readAttributeUpdates(members: Members): readonly Action[] {
   return readMembers('AttributeUpdates', members, attributeUpdate).map(
     ([name, { Action: action, Value: json }]) => {
@@ -95,7 +95,7 @@ export function readAttributeUpdates(members: Members): readonly Action[] {
   );
 }
 
-/** @throws DynamoDbError */
+/** Converts `AttributesToGet` to the paths of a projection. @throws DynamoDbError */
 export function readAttributesToGet(names: readonly string[] | undefined): readonly Path[] | undefined {
   if (names !== undefined && new Set(names).size < names.length)
     throw invalidParameter('Duplicate value in attribute name');

@@ -1,3 +1,4 @@
+import { assert } from '@holdfast/io';
 import { createItem, type Item, type Value } from '../values/attribute-value.ts';
 import type { Path } from './expression.ts';
 
@@ -35,6 +36,7 @@ function describeConflict(verb: string, one: Path, two: Path): string {
   return `Two document paths ${verb} with each other; ${advice}; path one: [${format(one)}], path two: [${format(two)}]`;
 }
 
+/** DynamoDB's message for the first two paths that overlap or conflict; undefined if there are none. */
 export function findPathConflict(paths: readonly Path[]): string | undefined {
   const tree = buildTree(paths);
   return typeof tree === 'string' ? tree : undefined;
@@ -47,7 +49,8 @@ export function findPathConflict(paths: readonly Path[]): string | undefined {
  */
 export function compileProjection(paths: readonly Path[] | undefined): (item: Item) => Item {
   if (paths === undefined) return (item) => item;
-  const tree = buildTree(paths) as PathTree;
+  const tree = buildTree(paths);
+  assert(typeof tree !== 'string', 'conflicting paths have been refused');
   return (item) => (paths.length === 0 ? undefined : project({ M: item }, tree)?.M) ?? createItem();
 }
 

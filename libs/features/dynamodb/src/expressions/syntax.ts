@@ -16,14 +16,17 @@ export interface CallSyntax {
   readonly operands: readonly OperandSyntax[];
 }
 
+/** An operand as it was written. A `value` is the name of a placeholder, such as `:v`. */
 export type OperandSyntax = PathSyntax | CallSyntax | { readonly kind: 'value'; readonly name: string };
 
+/** A condition as it was written. Parentheses are kept as a `group`, because redundant ones are an error. */
 export type ConditionSyntax =
   | CallSyntax
   | { readonly kind: 'test'; readonly name: string; readonly operands: readonly OperandSyntax[] }
   | { readonly kind: 'and' | 'or'; readonly operands: readonly ConditionSyntax[] }
   | { readonly kind: 'not' | 'group'; readonly operand: ConditionSyntax };
 
+/** One section of an update expression. The actions of `REMOVE` have no operand. */
 export interface ClauseSyntax {
   readonly name: 'SET' | 'REMOVE' | 'ADD' | 'DELETE';
   readonly actions: readonly { readonly path: PathSyntax; readonly operand?: OperandSyntax }[];
@@ -40,7 +43,12 @@ const CACHED_EXPRESSIONS = 500;
 const cache = new LruMap<string, unknown>(CACHED_EXPRESSIONS);
 const TOKEN = /[#:]?\w+|<[>=]|>=|\S/gu;
 
-/** @param parameter its name in the request, for errors @throws DynamoDbError */
+/**
+ * Parses an expression of at most `EXPRESSION_BYTES_MAX` bytes. The result is shared, and must not be changed.
+ *
+ * @param parameter its name in the request, for errors
+ * @throws DynamoDbError
+ */
 export function parseExpression<Rule extends keyof Syntax>(
   startRule: Rule,
   text: string,

@@ -1,3 +1,4 @@
+import { assert } from '@holdfast/io';
 import { invalid } from '../errors.ts';
 import { ITEM_DEPTH_MAX } from '../limits.ts';
 import {
@@ -75,6 +76,7 @@ function evaluate(operand: Operand, item: Item, budget: EvaluationBudget): Value
 
 /** Copies each list or map on the paths once. @param edits those whose first `depth` steps lead to `value` */
 function edit(value: Value | undefined, edits: readonly Edit[], depth: number): Value | undefined {
+  assert(edits.length === 1 || edits[0].path.length > depth, 'no path of an update is a prefix of another');
   if (edits[0].path.length === depth) return edits[0].value;
   const groups = Map.groupBy(edits, ({ path }) => path[depth]);
   const isList = typeof edits[0].path[depth] === 'number';

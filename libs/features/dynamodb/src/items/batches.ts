@@ -1,4 +1,5 @@
 /** `BatchGetItem` and `BatchWriteItem`. The whole request is validated and permitted before its first item is accessed. */
+import { assert } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { z } from 'zod';
 import { invalid } from '../errors.ts';
@@ -21,7 +22,10 @@ import { ItemWrite, readWrite } from './item-write.ts';
 import { commitWrite, readProjection, returnMetrics } from './single-items.ts';
 import type { WriteQueue } from './write-queue.ts';
 
-/** Rows of 400 KB would otherwise need more memory than a caller can have, before the response is cut. */
+/**
+ * The number of keys that are read concurrently. Rows of 400 KB would otherwise need more memory than a caller can have, before
+ * the response is cut.
+ */
 const READ_TOGETHER = 25;
 
 const batchShape = z.object({ RequestItems: attributeMap.optional(), ...returnCapacity, ...returnMetrics });
@@ -52,6 +56,7 @@ function readTables<S extends z.ZodType>(
   }));
 }
 
+/** Whether an item occurs twice, which batches and transactions forbid. */
 export function hasDuplicates(rows: readonly ItemRow[]): boolean {
   return new Set(rows.map(({ id }) => id)).size < rows.length;
 }
@@ -60,6 +65,9 @@ function checkDistinct(rows: readonly ItemRow[]): void {
   if (hasDuplicates(rows)) throw invalid('Provided list of item keys contains duplicates');
 }
 
+/**
+ * `BatchGetItem`: reads up to 100 items, which are no snapshot. Keys beyond 16 MiB of items are returned as `UnprocessedKeys`.
+ */
 export async function batchGetItem(call: Call, json: unknown): Promise<object> {
   const request = readShape(batchShape, json);
   const tables = readTables('BatchGetItem', request.RequestItems, keysShape);
@@ -100,6 +108,7 @@ export async function batchGetItem(call: Call, json: unknown): Promise<object> {
       items.set(rows[i], item && project(item));
     });
   }
+  assert(items.size > 0, 'each response makes progress');
   const results = parts.map(({ given, part, rows }) => {
     const Keys = part.Keys.filter((_, i) => !items.has(rows[i]));
     return {
@@ -115,7 +124,10 @@ export async function batchGetItem(call: Call, json: unknown): Promise<object> {
   };
 }
 
-/** It returns no `UnprocessedItems`, which the SDKs do not retry. It fails instead, and a retry skips what has been written. */
+/**
+ * `BatchWriteItem`: puts or deletes up to 25 items, each in its own transaction. It returns no `UnprocessedItems`, which the
+ * SDKs do not retry. It fails instead, and a retry skips what has been written.
+ */
 export async function batchWriteItem(queue: WriteQueue, call: Call, json: unknown): Promise<object> {
   const request = readShape(batchShape, json);
   const tables = readTables('BatchWriteItem', request.RequestItems, writesShape);
@@ -161,7 +173,7 @@ export async function batchWriteItem(queue: WriteQueue, call: Call, json: unknow
   };
 }
 
-/** By table. */
+/** The member `ItemCollectionMetrics` of a batch or a transaction, by table. */
 export function describeCollections(writes: readonly ItemWrite[]): object {
   const described = writes.filter(
     (write) => write.target.isWritten && write.describeCollection() !== undefined,

@@ -75,7 +75,7 @@ export class Capacity {
     });
   }
 
-  /** The same for a request with one table. */
+  /** The member `ConsumedCapacity` of a request with one table. */
   only(): object | undefined {
     return this.list()?.[0];
   }

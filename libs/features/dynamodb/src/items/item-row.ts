@@ -10,7 +10,7 @@ export interface ItemRow {
   readonly table: Table;
   readonly key: string;
   readonly bytes: Uint8Array;
-  /** Unique in the cluster. */
+  /** An identifier of the row that is unique in the cluster. */
   readonly id: string;
 }
 
@@ -26,7 +26,12 @@ export interface Version {
   readonly expires?: boolean | undefined;
 }
 
-/** @param key has valid key attributes @throws HoldfastError without the right */
+/**
+ * Derives the row of an item from its key, and checks the caller's right to it.
+ *
+ * @param key has valid key attributes
+ * @throws HoldfastError without the right
+ */
 export function locate(call: Call, role: 'read' | 'write', table: Table, key: Item): ItemRow {
   const text = encodeKey(table.key, key);
   const bytes = utf8(text);
@@ -49,6 +54,7 @@ export async function readVersions(
   return call.map(results, (result, i) => toVersion(rows[i], result));
 }
 
+/** Decodes the result of a read of a row. */
 export function toVersion({ table, key }: ItemRow, read: StepResult): Version {
   const { found, value, contentType, revision } = read;
   if (!found) return { value: undefined, item: undefined, revision };

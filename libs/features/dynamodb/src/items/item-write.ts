@@ -28,19 +28,25 @@ const conditional = z.object({
   ...placeholders,
   ReturnValuesOnConditionCheckFailure: z.enum(['ALL_OLD', 'NONE']).optional(),
 });
+/** The parameters that `PutItem` shares with a `Put` in a transaction. */
 export const putShape = conditional.extend({ Item: attributeMap });
+/** The parameters of a deletion or a condition check. */
 export const keyShape = conditional.extend({ Key: attributeMap });
+/** The parameters that `UpdateItem` shares with an `Update` in a transaction. */
 export const updateShape = keyShape.extend({ UpdateExpression: z.string().optional() });
+/** The legacy form of a condition, which transactions do not accept. */
 export const legacyCondition = { Expected: attributeMap.optional(), ...conditionalOperator };
 
+/** The kinds of writes, by their names in `TransactWriteItems`. */
 export type WriteKind = 'Put' | 'Update' | 'Delete' | 'ConditionCheck';
+/** The parameters of any kind of write. */
 export type WriteParameters = z.output<typeof conditional> &
   Partial<z.output<typeof putShape> & z.output<typeof updateShape>> &
   z.output<z.ZodObject<typeof legacyCondition>> & {
     AttributeUpdates?: z.output<typeof attributeMap> | undefined;
   };
 
-/** What can be checked without the table. */
+/** A write that has passed the checks which do not need its table. */
 export interface RequestedWrite {
   readonly kind: WriteKind;
   readonly tableName: string;
@@ -51,7 +57,7 @@ export interface RequestedWrite {
   readonly returnsOldOnFailure: boolean;
 }
 
-/** @throws DynamoDbError */
+/** Validates the values and expressions of a write. @throws DynamoDbError */
 export function readWrite(kind: WriteKind, request: WriteParameters): RequestedWrite {
   checkParameterStyle(
     request,
@@ -121,7 +127,7 @@ export class ItemWrite {
     }
   }
 
-  /** @param bytesMax see `encodeItem` */
+  /** The new content of the row; undefined for a condition check. @param bytesMax see `encodeItem` */
   encode(item: Item | undefined, bytesMax?: number): Pick<Version, 'value' | 'item'> | undefined {
     return this.target.isWritten ? { item, value: item && encodeItem(item, bytesMax) } : undefined;
   }

@@ -70,6 +70,10 @@ interface Reading {
   readonly paths: readonly Path[] | undefined;
 }
 
+/**
+ * `Query`: one page of a partition of a table or an index, in the order of the sort key. `Limit` counts items before the
+ * filter.
+ */
 export async function query(call: Call, json: unknown): Promise<object> {
   if (isObject(json) && typeof json['Limit'] === 'number' && json['Limit'] < 1)
     throw violations([
@@ -111,6 +115,7 @@ export async function query(call: Call, json: unknown): Promise<object> {
   );
 }
 
+/** `Scan`: one page of a table or an index, or of one segment of it. A page with a `LastEvaluatedKey` can be empty. */
 export async function scan(call: Call, json: unknown): Promise<object> {
   const request = readShape(scanShape, json);
   checkParameterStyle(

@@ -31,9 +31,10 @@ import {
   shareReads,
 } from './segments.ts';
 
-/** Rows of one batch. */
+/** The maximum number of rows in one batch. */
 const BATCH_ROWS = 1000;
 
+/** A stored row, which need not be a valid item. */
 export interface Row {
   /** Undefined if it is not UTF-8. */
   readonly key: string | undefined;
@@ -43,6 +44,7 @@ export interface Row {
   readonly endsPage?: true;
 }
 
+/** The rows that one page reads, before its filter. */
 export interface Selection {
   readonly table: Table;
   readonly index: IndexDefinition | undefined;
@@ -53,11 +55,15 @@ export interface Selection {
   readonly isReverse: boolean;
   /** How many rows are probably needed. */
   readonly rows: number;
-  /** Of a parallel scan. A few rows of other segments are returned too, as places at which a page can end. */
+  /** The segment of a parallel scan. A few rows of other segments are returned too, as places at which a page can end. */
   readonly segment?: ScanSegment | undefined;
 }
 
-/** @throws HoldfastError without the right to read the partition, or for a scan or a global index, the whole table */
+/**
+ * Reads batches of rows until the caller stops.
+ *
+ * @throws HoldfastError without the right to read the partition, or for a scan or a global index, the whole table
+ */
 export function readRows(call: Call, selection: Selection): AsyncGenerator<readonly Row[]> {
   const { table, index, condition } = selection;
   const partition =

@@ -21,6 +21,7 @@ import { locate, readVersions } from './item-row.ts';
 import { ItemWrite, keyShape, legacyCondition, putShape, readWrite, updateShape } from './item-write.ts';
 import type { WriteQueue } from './write-queue.ts';
 
+/** The parameter that asks for `ItemCollectionMetrics`. */
 export const returnMetrics = { ReturnItemCollectionMetrics: z.enum(['SIZE', 'NONE']).optional() };
 const alone = {
   ...legacyCondition,
@@ -51,7 +52,7 @@ export function readProjection(request: z.output<z.ZodObject<typeof projection>>
   return compileProjection(paths);
 }
 
-/** Every read is strongly consistent. `ConsistentRead` only changes the reported capacity. */
+/** `GetItem`: every read is strongly consistent. `ConsistentRead` only changes the reported capacity. */
 export async function getItem(call: Call, json: unknown): Promise<object> {
   const request = readShape(getShape, json);
   const key = readItem(request.Key);
@@ -64,6 +65,7 @@ export async function getItem(call: Call, json: unknown): Promise<object> {
   return { Item: item && project(item), ConsumedCapacity: capacity.only() };
 }
 
+/** `PutItem`, `UpdateItem` and `DeleteItem`. A retry of the same SDK call is applied once, and gets the same response. */
 export async function writeItem(
   kind: keyof typeof WRITES,
   queue: WriteQueue,
@@ -94,7 +96,7 @@ export async function writeItem(
   };
 }
 
-/** @returns the old item if the write reads it, and the new one */
+/** Commits the write of one item. @returns the old item if the write reads it, and the new one */
 export function commitWrite(
   queue: WriteQueue,
   call: Call,

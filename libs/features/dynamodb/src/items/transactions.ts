@@ -45,6 +45,7 @@ const getShape = z.object({
 
 type Items = readonly (Item | undefined)[];
 
+/** `TransactWriteItems`: up to 100 actions on distinct items. A `TransactionCanceledException` has a reason for each action. */
 export async function transactWriteItems(queue: WriteQueue, call: Call, json: unknown): Promise<object> {
   const request = readShape(writeShape, json);
   const requested = await call.map(request.TransactItems, readAction);
@@ -90,7 +91,7 @@ export async function transactWriteItems(queue: WriteQueue, call: Call, json: un
   };
 }
 
-/** The Go SDK writes the members of a map in a different order each time. */
+/** A digest of an action, with its members sorted. The Go SDK writes the members of a map in a different order each time. */
 function toFingerprint(write: RequestedWrite): Uint8Array {
   const text = JSON.stringify(write, (_, value: unknown) =>
     isObject(value) && Object.keys(value).length > 1
@@ -133,6 +134,7 @@ async function decide(
   return { versions: fitting, result: { old, items, isReplay } };
 }
 
+/** `TransactGetItems`: reads up to 100 distinct items, with at most 4 MiB together, at one revision. */
 export async function transactGetItems(call: Call, json: unknown): Promise<object> {
   const request = readShape(getShape, json);
   const gets = await call.map(request.TransactItems, ({ Get }) => ({

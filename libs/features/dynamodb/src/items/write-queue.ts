@@ -1,6 +1,6 @@
 /**
  * Commits writes that depend on the old items (ADR 0133). Each request is one transaction, which checks the versions that its decision
- * is based on. The writes of one item take turns, so those of one process do not conflict. Those that wait together are sent together,
+ * is based on. The writes of one item are serialized, so those of one process do not conflict. Those that wait together are sent together,
  * each on condition of the value that its predecessor writes, and so share one round trip and one log entry.
  *
  * Invariant: a request is applied at most once, and all its copies get the same response. Attempt `n` has the same idempotency key in
@@ -16,23 +16,24 @@ import type { Item } from '../values/attribute-value.ts';
 import { type ItemRow, readVersions, toVersion, type Version } from './item-row.ts';
 
 const JSON_TYPE = utf8('application/json');
-/** One round has no further request after so many requests, bytes of values, or milliseconds of evaluation. */
-const ROUND_REQUESTS = 256;
-const ROUND_BYTES = 1024 * 1024;
-const ROUND_MS = 10;
-/** A value up to this size, in bytes, comes back with a conflict, so that the next round needs no read. */
+/** One batch has no further request after so many requests, bytes of values, or milliseconds of evaluation. */
+const BATCH_REQUESTS = 256;
+const BATCH_BYTES = 1024 * 1024;
+const BATCH_MS = 10;
+/** A value up to this size, in bytes, comes back with a conflict, so that the next batch needs no read. */
 const RETURNED_BYTES = 16 * 1024;
 /** After so many conflicts, a transaction over several items pauses between its attempts. */
-const EAGER_ROUNDS = 3;
+const IMMEDIATE_RETRIES = 3;
 /**
- * A process that writes a row without a gap always wins against others, and does not notice them. So after a streak of rounds, it
- * pauses for as long as a few of them have taken.
+ * A process that writes a row without a gap always wins against others, and does not notice them. So after a time slice of this many
+ * batches, it pauses for as long as a few of them have taken.
  */
-const STREAK_ROUNDS = 16;
-const PAUSED_ROUNDS = 3;
-/** The longest pause, in milliseconds. A round can have waited for an election. */
+const SLICE_BATCHES = 16;
+const PAUSED_BATCHES = 3;
+/** The longest pause, in milliseconds. A batch can have waited for an election. */
 const PAUSE_MS = 500;
 
+/** A row of a request, and how the request uses it. */
 export interface Target extends ItemRow {
   /** The decision depends on its old item. */
   readonly isRead: boolean;
@@ -41,6 +42,7 @@ export interface Target extends ItemRow {
   readonly keepsExpiry: boolean;
 }
 
+/** What a request does for given old items: it is refused, or it writes new versions and has a result. */
 export type Decision<T> =
   | { readonly refusal: DynamoDbError }
   | {
@@ -49,11 +51,17 @@ export type Decision<T> =
       readonly result: T;
     };
 
+/** A read-modify-write of one or more rows. */
 export interface Change<T> {
   /** Distinct rows. */
   readonly targets: readonly Target[];
   readonly identity: Identity;
-  /** Pure. @param old for each target that is read @param isReplay an earlier copy of the request has been committed */
+  /**
+   * Computes the decision, without side effects.
+   *
+   * @param old the item of each target that is read
+   * @param isReplay an earlier copy of the request has been committed
+   */
   decide(old: readonly (Item | undefined)[], isReplay: boolean): Decision<T> | Promise<Decision<T>>;
 }
 
@@ -66,85 +74,92 @@ interface Request {
 }
 
 /** The requests for one row, in the order of their arrival. It exists only while there are any. */
-interface Line {
+interface RowQueue {
   readonly requests: Set<Request>;
-  /** A round is in progress. */
+  /** A batch is in progress. */
   isBusy?: boolean;
-  /** The number of rounds since `sinceMs` that were no conflict. */
-  streak?: { rounds: number; readonly sinceMs: number } | undefined;
+  /** The current time slice: the batches without a conflict since `sinceMs`. */
+  slice?: { batches: number; readonly sinceMs: number } | undefined;
   /** What the row probably has. Every use of it is checked in a transaction. */
   expected?: Version | undefined;
 }
 
-/** A request runs when it is the first in the lines of all its rows. It joins them all at once, so there is no deadlock. */
+/** A request runs when it is the first in the queues of all its rows. It joins them all at once, so there is no deadlock. */
 export class WriteQueue {
-  readonly #lines = new Map<string, Line>();
+  readonly #queues = new Map<string, RowQueue>();
 
   /** @throws DynamoDbError the refusal. HoldfastError if the outcome is unknown, or the store has refused the write. */
   commit<T>(call: Call, change: Change<T>): Promise<T> {
+    assert(
+      new Set(change.targets.map(({ id }) => id)).size === change.targets.length,
+      'the rows of a request are distinct',
+    );
     return new Promise<T>((resolve, reject) => {
       const request = { call, change, resolve, reject, attempt: 0 } as Request;
       for (const { id } of change.targets) {
-        const line = this.#lines.get(id) ?? { requests: new Set() };
-        this.#lines.set(id, line);
-        line.requests.add(request);
+        const queue = this.#queues.get(id) ?? { requests: new Set() };
+        this.#queues.set(id, queue);
+        queue.requests.add(request);
       }
       this.#startIfFirst(request);
     });
   }
 
-  #line({ id }: Target): Line {
-    return this.#lines.get(id) as Line;
+  #queue({ id }: Target): RowQueue {
+    const queue = this.#queues.get(id);
+    assert(queue !== undefined, 'the queue of a row exists until its last request has ended');
+    return queue;
   }
 
   #startIfFirst(request: Request | undefined): void {
-    const lines = request?.change.targets.map((target) => this.#line(target)) ?? [];
-    if (request === undefined || lines.some((line) => line.isBusy === true || first(line) !== request))
+    const queues = request?.change.targets.map((target) => this.#queue(target)) ?? [];
+    if (request === undefined || queues.some((queue) => queue.isBusy === true || first(queue) !== request))
       return;
-    for (const line of lines) line.isBusy = true;
-    void this.#run(request, lines);
+    for (const queue of queues) queue.isBusy = true;
+    void this.#run(request, queues);
   }
 
-  /** Runs rounds until `head` has ended, and then passes the turn on. */
-  async #run(head: Request, lines: readonly Line[]): Promise<void> {
+  /** Runs batches until `head` has ended, and then starts the next requests. */
+  async #run(head: Request, queues: readonly RowQueue[]): Promise<void> {
     const { call, change } = head;
-    for (let round = 0; lines[0].requests.has(head); round++) {
-      if (round > 0 || lines[0].streak === undefined)
-        lines[0].streak = { rounds: 0, sinceMs: call.clock.monotonicMs() };
+    for (let retries = 0; queues[0].requests.has(head); retries++) {
+      if (retries > 0 || queues[0].slice === undefined)
+        queues[0].slice = { batches: 0, sinceMs: call.clock.monotonicMs() };
       try {
-        if (round >= EAGER_ROUNDS && lines.length > 1) await call.backOff(Math.min(round - EAGER_ROUNDS, 2));
-        const unknown = change.targets.filter(({ isRead }, i) => isRead && lines[i].expected === undefined);
+        if (retries >= IMMEDIATE_RETRIES && queues.length > 1)
+          await call.backOff(Math.min(retries - IMMEDIATE_RETRIES, 2));
+        const unknown = change.targets.filter(({ isRead }, i) => isRead && queues[i].expected === undefined);
         if (unknown.length > 0) {
           const versions = await readVersions(call, unknown);
-          for (const [i, target] of unknown.entries()) this.#line(target).expected = versions[i];
+          for (const [i, target] of unknown.entries()) this.#queue(target).expected = versions[i];
         }
-        await this.#runRound(head, lines, round > 0);
+        await this.#runBatch(head, queues, retries > 0);
       } catch (error) {
-        for (const line of lines) line.expected = undefined;
+        for (const queue of queues) queue.expected = undefined;
         this.#remove(head).reject(error);
       }
     }
-    await pauseAfterStreak(call.clock, lines[0]);
-    for (const [i, line] of lines.entries()) {
-      line.isBusy = false;
-      if (line.requests.size === 0) this.#lines.delete(change.targets[i].id);
+    await yieldAfterSlice(call.clock, queues[0]);
+    for (const [i, queue] of queues.entries()) {
+      queue.isBusy = false;
+      if (queue.requests.size === 0) this.#queues.delete(change.targets[i].id);
     }
-    for (const line of lines) this.#startIfFirst(first(line));
+    for (const queue of queues) this.#startIfFirst(first(queue));
   }
 
   /** @param isContended only `head` is sent, because the requests behind it would probably fail with it */
-  async #runRound(head: Request, lines: readonly Line[], isContended: boolean): Promise<void> {
+  async #runBatch(head: Request, queues: readonly RowQueue[], isContended: boolean): Promise<void> {
     const attempts: Attempt[] = [];
-    let versions = lines.map(({ expected }) => expected);
+    let versions = queues.map(({ expected }) => expected);
     let bytes = 0;
     const { clock } = head.call;
-    const endsAtMs = clock.monotonicMs() + ROUND_MS;
-    for (const request of lines.length === 1 && !isContended ? lines[0].requests : [head]) {
+    const endsAtMs = clock.monotonicMs() + BATCH_MS;
+    for (const request of queues.length === 1 && !isContended ? queues[0].requests : [head]) {
       const isFull =
-        attempts.length === ROUND_REQUESTS ||
-        bytes > ROUND_BYTES ||
+        attempts.length === BATCH_REQUESTS ||
+        bytes > BATCH_BYTES ||
         (bytes > 0 && clock.monotonicMs() > endsAtMs);
-      if (isFull || request.change.targets.length !== lines.length) break;
+      if (isFull || request.change.targets.length !== queues.length) break;
       const { change } = request;
       const old = versions.map((version, i) => (change.targets[i].isRead ? version?.item : undefined));
       const attempt = new Attempt(request, versions, await change.decide(old, false));
@@ -154,7 +169,7 @@ export class WriteQueue {
     }
     const last = attempts.length - 1;
     const outcomes = await Promise.all(attempts.map((attempt, i) => this.#send(attempt, i === last)));
-    for (const [i, line] of lines.entries()) line.expected = outcomes[last]?.[i];
+    for (const [i, queue] of queues.entries()) queue.expected = outcomes[last]?.[i];
   }
 
   /** Ends the request unless it was a conflict. @returns the committed versions of its rows, as far as they are known */
@@ -176,6 +191,10 @@ export class WriteQueue {
         recall(request, result).then(request.resolve, request.reject);
         return undefined;
       }
+      assert(
+        result.succeeded === 'result' in decision,
+        'without a conflict, exactly the refusals fail their checks',
+      );
       if ('refusal' in decision) {
         request.reject(decision.refusal);
         return undefined;
@@ -193,22 +212,22 @@ export class WriteQueue {
   }
 
   #remove(request: Request): Request {
-    for (const target of request.change.targets) this.#line(target).requests.delete(request);
+    for (const target of request.change.targets) this.#queue(target).requests.delete(request);
     return request;
   }
 }
 
-async function pauseAfterStreak(clock: Clock, line: Line): Promise<void> {
-  const { streak } = line;
-  if (streak === undefined || ++streak.rounds < STREAK_ROUNDS) return;
-  line.streak = undefined;
+async function yieldAfterSlice(clock: Clock, queue: RowQueue): Promise<void> {
+  const { slice } = queue;
+  if (slice === undefined || ++slice.batches < SLICE_BATCHES) return;
+  queue.slice = undefined;
   await sleep(
     clock,
-    Math.min(PAUSE_MS, (PAUSED_ROUNDS * (clock.monotonicMs() - streak.sinceMs)) / STREAK_ROUNDS),
+    Math.min(PAUSE_MS, (PAUSED_BATCHES * (clock.monotonicMs() - slice.sinceMs)) / SLICE_BATCHES),
   );
 }
 
-function first({ requests }: Line): Request | undefined {
+function first({ requests }: RowQueue): Request | undefined {
   return requests.values().next().value;
 }
 
@@ -229,6 +248,10 @@ class Attempt {
     this.versionChecks = targets.filter(({ isRead }) => isRead).length;
     this.after = before.map((version, i) => {
       const written = 'versions' in decision ? decision.versions[i] : undefined;
+      assert(
+        'refusal' in decision || targets[i].isWritten === (written !== undefined),
+        'a decision has a version for each written row',
+      );
       return written === undefined
         ? version
         : { ...written, revision: undefined, expires: targets[i].keepsExpiry && version?.expires };
@@ -279,7 +302,7 @@ class Attempt {
 }
 
 function toCondition(version: Version | undefined): Pick<RequestedCheck, 'condition' | 'revision' | 'value'> {
-  assert(version !== undefined, 'a row has been read or written earlier in the round');
+  assert(version !== undefined, 'a row has been read or written earlier in the batch');
   const { value, revision } = version;
   if (value === undefined) return { condition: Condition.absent };
   return revision === undefined

@@ -10,7 +10,7 @@ const NO_MEMBERS: ReadonlySet<string> = new Set();
 /** The members of responses with many items. */
 const LISTS: ReadonlySet<string> = new Set(['Items', 'Responses', 'Records']);
 
-/** An empty body counts as `{}`. @throws DynamoDbError */
+/** Parses the JSON of a request. An empty body counts as `{}`. @throws DynamoDbError */
 export function* parseBody(body: Uint8Array): Steps<unknown> {
   try {
     return body.length === 0 ? {} : yield* new StrictParser(body, NO_MEMBERS, REQUEST_VALUES_MAX).document();
@@ -21,6 +21,7 @@ export function* parseBody(body: Uint8Array): Steps<unknown> {
   }
 }
 
+/** Serializes a response, and yields after about every 64 KiB of a list. */
 export function* formatBody(output: object): Steps<Buffer> {
   if (!Object.keys(output).some((name) => LISTS.has(name))) return Buffer.from(JSON.stringify(output));
   const parts: Buffer[] = [];

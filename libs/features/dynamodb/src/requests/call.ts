@@ -17,10 +17,10 @@ import type { Cluster, NamedKeyspace, Rights } from './cluster.ts';
 
 /**
  * The SDKs give up after four failed attempts within half a second, but wait at least 30 seconds for one response. So a request waits
- * this long for a leader or for its turn, in milliseconds.
+ * this long for a leader or for earlier writes of its items, in milliseconds.
  */
 const DEADLINE_MS = 20_000;
-const TURN_MS = 4;
+const TIME_SLICE_MS = 4;
 const RETRY = { base: 10, cap: 500 };
 
 /** What all requests of a process share. */
@@ -31,13 +31,14 @@ export interface Environment {
   readonly random: Random;
 }
 
+/** What the transport knows about a request besides its body. */
 export interface RequestOptions {
   readonly rights: Rights;
-  /** It appears in ARNs, and has no other effect. */
+  /** The region of the signature. It appears in ARNs, and has no other effect. */
   readonly region: string;
   /** The host and port to which the client has sent the request. Default: `DescribeEndpoints` lists none. */
   readonly host?: string | undefined;
-  /** The same for all attempts of one call of an SDK, and for no other request. Default: the request is not recognized again. */
+  /** An identifier that all attempts of one SDK call share, and no other request. Without it, a retry is not recognized. */
   readonly invocation?: string | undefined;
 }
 
@@ -87,14 +88,14 @@ export class Call {
     this.#endsAtMs = clock.monotonicMs() + DEADLINE_MS;
   }
 
-  /** @throws HoldfastError `HF_DEADLINE_EXCEEDED` */
+  /** The time that is left for the next operation. @throws HoldfastError `HF_DEADLINE_EXCEEDED` */
   get remaining(): { readonly deadlineMs: number } {
     const deadlineMs = Math.ceil(this.#endsAtMs - this.clock.monotonicMs());
     if (deadlineMs <= 0) throw new HoldfastError('HF_DEADLINE_EXCEEDED');
     return { deadlineMs };
   }
 
-  /** @param part tells the writes of one request apart */
+  /** Names a write of this request. @param part tells the writes of one request apart */
   identify(part = 0): Identity {
     this.#invocation ??= randomHex(this.random, 16);
     return { name: `call ${this.#invocation} ${part}`, fingerprint: ANY_REQUEST };
@@ -183,13 +184,13 @@ export class Call {
     }
   }
 
-  /** Like `Array.map`, for work on items. Other requests get a turn between two of them whenever it has taken a while. */
+  /** Like `Array.map`, but yields to the event loop between two elements when its time slice is used up. */
   async map<T, R>(list: readonly T[], convert: (element: T, position: number) => R): Promise<R[]> {
     const results: R[] = [];
     let sinceMs = this.clock.monotonicMs();
     for (const [position, element] of list.entries()) {
       results.push(convert(element, position));
-      if (this.clock.monotonicMs() - sinceMs < TURN_MS) continue;
+      if (this.clock.monotonicMs() - sinceMs < TIME_SLICE_MS) continue;
       await sleep(this.clock, 0);
       sinceMs = this.clock.monotonicMs();
     }
@@ -201,6 +202,7 @@ export class Call {
   }
 }
 
+/** Whether the cluster has asked for less load. The SDK must then back off, so the gateway does not retry. */
 export function isThrottling({ code }: HoldfastError): boolean {
   return code === 'HF_OVERLOADED' || code === 'HF_QUOTA_EXCEEDED';
 }

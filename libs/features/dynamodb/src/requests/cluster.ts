@@ -16,6 +16,7 @@ export type Cluster = Pick<
   | 'changeLogs'
 >;
 
+/** A keyspace whose rights are checked. */
 export interface NamedKeyspace {
   readonly name: string;
   /** Absent before it has been read. */
@@ -33,7 +34,7 @@ export interface Rights {
   maySee(keyspace: NamedKeyspace): boolean;
   /** Whether the caller can read all its items, and so may know their number. */
   mayReadAll(keyspace: NamedKeyspace): boolean;
-  /** Tells the audit log that a request has named such a table. */
+  /** Tells the audit log that a request has named a table which the caller may not see. */
   noteHidden(keyspace: string): void;
   /** Checks and counts an access. @param keys default: all */
   permit(
@@ -48,6 +49,7 @@ export interface Rights {
   hold(bytes: number): void;
 }
 
+/** The rights of the gateway's own background work, which is neither restricted nor charged. */
 export const ALL_RIGHTS: Rights = {
   tenant: { id: undefined, name: '' },
   isClusterAdministrator: true,

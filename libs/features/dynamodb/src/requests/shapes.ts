@@ -5,30 +5,36 @@ import { isObject } from '../values/attribute-value.ts';
 
 const NAME = /^[a-zA-Z0-9_.-]*$/;
 const TABLE_ARN = /^arn:[\w-]+:dynamodb:[\w-]*:\d*:table\/([^/]+)$/;
-/** Of a value in a message. */
+/** The maximum length of a value in a message. */
 const SHOWN_CHARS = 1024;
 const SHOWN_ISSUES = 10;
 
 /** An object whose names are data. It is passed on as it is, because a copy by zod would lose `__proto__`. */
 export const attributeMap = z.custom<Readonly<Record<string, unknown>>>(isObject);
+/** The name of a new table, or of an index. */
 export const resourceName = z.string().min(3).max(255).regex(NAME);
-/** A name or an ARN. */
+/** An existing table, by its name or its ARN. The output is the name. */
 export const tableName = z.preprocess(
   (json) => (typeof json === 'string' ? (readTableArn(json) ?? json) : json),
   z.string().min(1).max(255).regex(NAME),
 );
+/** The name of an attribute in the definition of a table. */
 export const attributeName = z
   .string()
   .min(1)
   .max(255)
   .refine((name) => name.isWellFormed());
 
+/** The parameters that define placeholders. `Binder` validates their content. */
 export const placeholders = {
   ExpressionAttributeNames: attributeMap.optional(),
   ExpressionAttributeValues: attributeMap.optional(),
 };
+/** The parameter that asks for `ConsumedCapacity`. */
 export const returnCapacity = { ReturnConsumedCapacity: z.enum(['INDEXES', 'TOTAL', 'NONE']).optional() };
+/** The parameter that joins legacy conditions. Default: `AND`. */
 export const conditionalOperator = { ConditionalOperator: z.enum(['AND', 'OR']).optional() };
+/** The parameters that select the returned attributes. */
 export const projection = {
   ProjectionExpression: z.string().optional(),
   AttributesToGet: z.array(z.string()).min(1).max(10_000).optional(),
@@ -40,11 +46,16 @@ export function toSeconds(ms: number | undefined): number | undefined {
   return ms === undefined ? undefined : ms / 1000;
 }
 
+/** The name of the table in an ARN; undefined for any other text. */
 export function readTableArn(arn: string): string | undefined {
   return TABLE_ARN.exec(arn)?.[1];
 }
 
-/** Members that the shape does not have are ignored, as in every protocol of AWS. @throws DynamoDbError */
+/**
+ * Validates a request or a part of it. Members that the shape does not have are ignored, as in every protocol of AWS.
+ *
+ * @throws DynamoDbError
+ */
 export function readShape<S extends z.ZodType>(
   shape: S,
   json: unknown,
@@ -68,6 +79,7 @@ export function readShape<S extends z.ZodType>(
   throw violations(texts);
 }
 
+/** One `ValidationException` for several violated constraints, in DynamoDB's format. */
 export function violations(texts: readonly string[]): Error {
   return invalid(
     `${texts.length} validation error${texts.length === 1 ? '' : 's'} detected: ${texts.join('; ')}`,
@@ -119,7 +131,7 @@ function describeConstraint(issue: z.core.$ZodIssue): string | undefined {
   return issue.code === 'invalid_format' ? 'satisfy regular expression pattern: [a-zA-Z0-9_.-]+' : undefined;
 }
 
-/** For example `keySchema.1.member.keyType`. */
+/** Formats the path of a member as DynamoDB does, for example `keySchema.1.member.keyType`. */
 function formatPlace(path: readonly PropertyKey[]): string {
   return path
     .map((step) =>

@@ -76,6 +76,7 @@ interface Stream {
   readonly shardId: string;
 }
 
+/** `ListStreams`: up to 100 streams that the caller can see, including disabled ones, in the order of their ARNs. */
 export async function listStreams(call: Call, json: unknown): Promise<object> {
   const { TableName: name, ExclusiveStartStreamArn: after = '', Limit: limit } = readShape(listShape, json);
   const tables = name === undefined ? await listVisible(call) : [await call.read(name)];
@@ -99,6 +100,7 @@ export async function listStreams(call: Call, json: unknown): Promise<object> {
   };
 }
 
+/** `DescribeStream`: the state of a stream and its only shard, which is closed when the stream has ended or failed. */
 export async function describeStream(call: Call, json: unknown): Promise<object> {
   const {
     StreamArn,
@@ -126,6 +128,7 @@ export async function describeStream(call: Call, json: unknown): Promise<object>
   return { StreamDescription };
 }
 
+/** `GetShardIterator`: a position that is valid for 15 minutes. The caller must be able to read the whole table. */
 export async function getShardIterator(call: Call, json: unknown): Promise<object> {
   const {
     StreamArn,
@@ -170,6 +173,10 @@ async function findPositionAt(call: Call, stream: Stream, now: number, atMs: num
   return entries.at(0)?.position ?? positionAfter(before, stream.info.events);
 }
 
+/**
+ * `GetRecords`: up to 1,000 records, or about 1 MiB. It fails with `TrimmedDataAccessException` instead of skipping lost
+ * changes.
+ */
 export async function getRecords(call: Call, json: unknown): Promise<object> {
   const { ShardIterator: iterator, Limit: limit } = readShape(recordsShape, json);
   const [streamArn, from, madeAt] = iterator.split('|');
@@ -206,7 +213,7 @@ export async function getRecords(call: Call, json: unknown): Promise<object> {
   };
 }
 
-/** Undefined for a row that is no item, and for a write that has changed nothing. */
+/** The stream record of a log entry. Undefined for a row that is no item, and for a write that has changed nothing. */
 function toRecord(
   { table, definition: { viewType } }: Stream,
   entry: ChangeLogEntry,
@@ -283,7 +290,7 @@ async function readLog(call: Call, { log }: Stream, from: string, limit: number)
   return page;
 }
 
-/** @param page read from `position` */
+/** Refuses a position whose next entries have expired. @param page read from `position` */
 function checkRetained({ info }: Stream, now: number, position: string, { entries }: ChangeLogPage): void {
   const ageMs = new ClusterTime(now).msSince(new ClusterTime(revisionAt(position)));
   if (ageMs <= CHANGE_LOG_RETENTION_MS || !hasExpiredEntries(position, entries.at(0), info)) return;
@@ -293,7 +300,11 @@ function checkRetained({ info }: Stream, now: number, position: string, { entrie
   );
 }
 
-/** It grants nothing, because each request is authorized by itself. @param from the first position; empty: the oldest one */
+/**
+ * Encodes a shard iterator. It grants nothing, because each request is authorized by itself.
+ *
+ * @param from the first position; empty: the oldest one
+ */
 function toIterator(now: number, streamArn: string, from: string): string {
   return `${streamArn}|${from}|${now}`;
 }

@@ -1,4 +1,5 @@
 /** The definitions that `CreateTable` and `UpdateTable` ask for. Every function is pure, and throws a DynamoDbError. */
+import { assert } from '@holdfast/io';
 import type { KeyAttribute } from '@holdfast/schema';
 import { z } from 'zod';
 import { DynamoDbError, invalid, invalidParameter, notFound } from '../errors.ts';
@@ -58,9 +59,11 @@ const settings = {
     })
     .optional(),
 };
+/** The tags in one request. */
 export const tagsShape = z
   .array(z.object({ Key: z.string().min(1).max(128), Value: z.string().max(256) }))
   .max(TAGS_MAX);
+/** The members of `CreateTable` that are supported. */
 export const createShape = z.object({
   TableName: resourceName,
   AttributeDefinitions: attributes,
@@ -75,6 +78,7 @@ const indexUpdate = z.object({
   Update: z.object({ IndexName: resourceName, ...throughputMembers }).optional(),
   Delete: z.object({ IndexName: resourceName }).optional(),
 });
+/** The members of `UpdateTable` that are supported. */
 export const updateShape = z.object({
   TableName: tableName,
   AttributeDefinitions: attributes.default([]),
@@ -139,6 +143,7 @@ export function defineTable(
   return table;
 }
 
+/** The definition after an `UpdateTable`, apart from its stream: see {@link changeStream}. */
 export function changeTable(
   before: TableDefinition,
   request: z.output<typeof updateShape>,
@@ -230,6 +235,10 @@ function addIndex(
     );
   }
   const units = isGlobal ? changeThroughput({}, request, table.throughput === undefined, nowMs) : undefined;
+  assert(
+    table.indexes.every(({ serial }) => serial < table.nextSerial),
+    'the serial of an index is never used again',
+  );
   const added: IndexDefinition = {
     name,
     serial: table.nextSerial,
@@ -275,6 +284,7 @@ export function changeStream(
   };
 }
 
+/** Adds tags, which replace those with the same keys. The result has at most `TAGS_MAX`. */
 export function mergeTags(
   before: TableDefinition['tags'],
   added: TableDefinition['tags'],

@@ -5,6 +5,7 @@ import { listKeyAttributes } from './definition.ts';
 import type { Table } from './table.ts';
 import { describeThroughput } from './throughput.ts';
 
+/** What the description of a table needs besides its definition. */
 export interface TableState {
   readonly status: 'ACTIVE' | 'DELETING';
   /** The serials of the indexes that are being built. */
@@ -15,15 +16,20 @@ export interface TableState {
   readonly isEncrypted?: boolean;
 }
 
+/** The member `KeySchema` of a table, an index or a stream. */
 export function describeKeySchema(schema: KeySchema): readonly object[] {
   return schema.map(({ name }, i) => ({ AttributeName: name, KeyType: keyTypeAt(schema, i) }));
 }
 
+/** The ARN of the stream with this label. */
 export function toStreamArn(table: Table, region: string, label: string): string {
   return `${table.arn(region)}/stream/${label}`;
 }
 
-/** The API defines the counts and sizes as figures that lag by hours. Those of indexes are always 0 here. */
+/**
+ * The `TableDescription` of a response. The API defines the counts and sizes as figures that lag by hours. Those of indexes are
+ * always 0 here.
+ */
 export function describeTable(
   table: Table,
   region: string,

@@ -22,12 +22,14 @@ export async function requireEncryption(call: Call): Promise<void> {
   );
 }
 
+/** Whether the table has requested encryption, and all nodes have it now. */
 export async function isTableEncrypted(call: Call, { definition }: Table): Promise<boolean> {
   return definition.encryptionType !== undefined && (await isClusterEncrypted(call));
 }
 
 /**
- * The error is no `ContinuousBackupsUnavailableException`, which Terraform takes for temporary.
+ * Checks a request for point-in-time recovery. The error is no `ContinuousBackupsUnavailableException`, which Terraform takes
+ * for temporary.
  *
  * @throws DynamoDbError unless the log backup is running
  */

@@ -9,7 +9,7 @@ import type { Table } from './table.ts';
 
 const INDEX_NAME = /^dynamodb-(\d+)$/;
 
-/** @returns the serials of the indexes that are still being built */
+/** Creates and deletes what differs from the definition. @returns the serials of the indexes that are still being built */
 export async function reconcile(call: Call, table: Table): Promise<ReadonlySet<number>> {
   const [building] = await Promise.all([
     call.retrying(() => reconcileIndexes(call, table)),
@@ -43,7 +43,10 @@ async function reconcileIndexes(call: Call, { keyspace, definition }: Table): Pr
   return building;
 }
 
-/** A gateway can fail after it has changed the definition. Whoever shows a stream calls this first, so it has all later writes. */
+/**
+ * Opens and ends the change logs of a table. A gateway can fail after it has changed the definition. Whoever shows a stream
+ * calls this first, so it has all later writes.
+ */
 export function reconcileStreams(call: Call, table: Table): Promise<void> {
   return call.retrying(() => reconcileLogs(call, table));
 }

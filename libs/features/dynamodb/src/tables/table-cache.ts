@@ -26,7 +26,7 @@ export class TableCache {
     this.#clock = clock;
   }
 
-  /** Undefined if it has to be read. */
+  /** The cached table; undefined if it is missing or stale, and has to be read. */
   peek(keyspace: string): Table | undefined {
     const entry = this.#entries.get(keyspace);
     const nowMs = this.#clock.monotonicMs();

@@ -46,7 +46,7 @@ const listTagsShape = resource.extend({ NextToken: z.string().default('') });
 const tagShape = resource.extend({ Tags: tagsShape });
 const untagShape = resource.extend({ TagKeys: z.array(z.string().min(1).max(128)).max(TAGS_MAX) });
 
-/** The table is usable when this returns, because a waiter that sees `CREATING` sleeps for 20 seconds. */
+/** `CreateTable`: the table is usable when this returns, because a waiter that sees `CREATING` sleeps for 20 seconds. */
 export async function createTable(call: Call, json: unknown): Promise<object> {
   if (isObject(json) && json['TableName'] === undefined)
     throw invalid("The parameter 'TableName' is required but was not present in the request");
@@ -91,7 +91,7 @@ export async function createTable(call: Call, json: unknown): Promise<object> {
   return { TableDescription: describeTable(table, call.region, { status: 'ACTIVE', isEncrypted }) };
 }
 
-/** It also completes a change whose gateway has failed. */
+/** `DescribeTable`, which also completes a change whose gateway has failed. */
 export async function readTable(call: Call, json: unknown): Promise<object> {
   const table = await readWithStreamState(call, readShape(named, json).TableName);
   const building = await reconcile(call, table);
@@ -106,6 +106,7 @@ export async function readTable(call: Call, json: unknown): Promise<object> {
   return { Table: describeTable(table, call.region, { status: 'ACTIVE', building, size, isEncrypted }) };
 }
 
+/** `ListTables`: up to 100 names of tables that the caller can see, in ascending order. */
 export async function listTables(call: Call, json: unknown): Promise<object> {
   const { ExclusiveStartTableName: after = '', Limit: limit } = readShape(listShape, json);
   const names = (await listVisible(call)).map(({ name }) => name).filter((name) => name > after);
@@ -115,7 +116,7 @@ export async function listTables(call: Call, json: unknown): Promise<object> {
   };
 }
 
-/** By name. */
+/** The tables that the caller can see, sorted by name. It reads the records of all keyspaces. */
 export async function listVisible(call: Call): Promise<readonly Table[]> {
   const keyspaces = await call.retrying(() => call.cluster.keyspaceAdmin.list(call.remaining));
   call.rights.spend({ rows: keyspaces.length });
@@ -123,6 +124,7 @@ export async function listVisible(call: Call): Promise<readonly Table[]> {
   return tables.sort((a, b) => (a.name < b.name ? -1 : 1));
 }
 
+/** `UpdateTable`. A change of indexes returns when all gateways know it; a new index is built in the background. */
 export async function updateTable(call: Call, json: unknown): Promise<object> {
   const request = readDefinition(updateShape, json);
   const { table, building } = await change(call, request.TableName, async ({ definition, keyspace }) => {
@@ -141,6 +143,7 @@ export async function updateTable(call: Call, json: unknown): Promise<object> {
   return { TableDescription: describeTable(table, call.region, { status: 'ACTIVE', building, isEncrypted }) };
 }
 
+/** `DeleteTable`. The name is free when it returns, and a retry never deletes a later table of that name. */
 export async function deleteTable(call: Call, json: unknown): Promise<object> {
   const { TableName: name } = readShape(named, json);
   const { keyspaceAdmin } = call.cluster;
@@ -160,6 +163,7 @@ export async function deleteTable(call: Call, json: unknown): Promise<object> {
   return { TableDescription: description };
 }
 
+/** `UpdateTimeToLive`. Enabling it adds an index on the attribute, by which expired items are found. */
 export async function updateTimeToLive(call: Call, json: unknown): Promise<object> {
   const { TableName, TimeToLiveSpecification } = readShape(ttlShape, json);
   const { Enabled: isEnabled, AttributeName: attribute } = TimeToLiveSpecification;
@@ -178,6 +182,7 @@ export async function updateTimeToLive(call: Call, json: unknown): Promise<objec
   return { TimeToLiveSpecification };
 }
 
+/** `DescribeTimeToLive`. The status is never `ENABLING` or `DISABLING`. */
 export async function describeTimeToLive(call: Call, json: unknown): Promise<object> {
   const { ttl } = (await call.read(readShape(named, json).TableName)).definition;
   return {
@@ -188,6 +193,7 @@ export async function describeTimeToLive(call: Call, json: unknown): Promise<obj
   };
 }
 
+/** `TagResource`, for tables. */
 export async function tagResource(call: Call, json: unknown): Promise<object> {
   const { ResourceArn, Tags } = readShape(tagShape, json);
   await change(call, toTableName(ResourceArn), ({ definition }) => ({
@@ -197,6 +203,7 @@ export async function tagResource(call: Call, json: unknown): Promise<object> {
   return {};
 }
 
+/** `UntagResource`, for tables. Unknown keys are ignored. */
 export async function untagResource(call: Call, json: unknown): Promise<object> {
   const { ResourceArn, TagKeys } = readShape(untagShape, json);
   await change(call, toTableName(ResourceArn), ({ definition }) => ({
@@ -206,6 +213,7 @@ export async function untagResource(call: Call, json: unknown): Promise<object> 
   return {};
 }
 
+/** `ListTagsOfResource`, whose first page has all tags. */
 export async function listTagsOfResource(call: Call, json: unknown): Promise<object> {
   const { ResourceArn, NextToken } = readShape(listTagsShape, json);
   if (NextToken !== '') throw invalid('Invalid NextToken: the first page has all tags');
@@ -213,10 +221,12 @@ export async function listTagsOfResource(call: Call, json: unknown): Promise<obj
   return { Tags: (await call.read(name)).definition.tags };
 }
 
+/** `DescribeContinuousBackups`, which reflects the log backup of the cluster. */
 export async function describeContinuousBackups(call: Call, json: unknown): Promise<object> {
   return describeRecovery(call, await call.read(readShape(named, json).TableName));
 }
 
+/** `UpdateContinuousBackups`. Recovery can be enabled only while the log backup runs, whose retention it does not change. */
 export async function updateContinuousBackups(call: Call, json: unknown): Promise<object> {
   const { TableName, PointInTimeRecoverySpecification: wanted } = readShape(recoveryShape, json);
   const { table } = await change(call, TableName, async ({ definition }) => {
@@ -270,7 +280,10 @@ function toTableName(arn: string): string {
   return readShape(tableName, name, ['ResourceArn']);
 }
 
-/** The definition remembers the call, so a retry only completes what an earlier attempt has left undone. */
+/**
+ * Changes a definition by compare-and-set. The definition remembers the call, so a retry only completes what an earlier attempt
+ * has left undone.
+ */
 async function change(
   call: Call,
   name: string,
@@ -311,7 +324,10 @@ async function change(
   }
 }
 
-/** A keyspace has a limit for its indexes, and the cluster for its streams. A definition beyond them would never become true. */
+/**
+ * Reconciles a table, or undoes its change if that exceeds a limit. A keyspace has a limit for its indexes, and the cluster for
+ * its streams. A definition beyond them would never become true.
+ */
 async function reconcileOrUndo(
   call: Call,
   table: Table,

@@ -11,9 +11,10 @@ import type { ThroughputSettings } from './throughput.ts';
 /** The account in every ARN. */
 export const ACCOUNT = '123456789012';
 
+/** A secondary index, as the definition of its table stores it. */
 export interface IndexDefinition extends ThroughputSettings {
   readonly name: string;
-  /** Never used again in its table. It names the index of the keyspace. */
+  /** A number that is never used again in its table. It names the index of the keyspace. */
   readonly serial: number;
   readonly isGlobal: boolean;
   readonly key: KeySchema;
@@ -23,8 +24,10 @@ export interface IndexDefinition extends ThroughputSettings {
   };
 }
 
+/** The choices of what a stream record contains. */
 export const VIEW_TYPES = ['NEW_IMAGE', 'OLD_IMAGE', 'NEW_AND_OLD_IMAGES', 'KEYS_ONLY'] as const;
 
+/** A stream, as the definition of its table stores it. */
 export interface StreamDefinition {
   /** The time at which it was enabled, in ISO 8601. It is also the name of its change log. */
   readonly label: string;
@@ -50,7 +53,7 @@ export interface TableDefinition extends ThroughputSettings {
   readonly onDemandAtMs?: number | undefined;
   /** The attribute with the time at which an item expires, and the serial of its index. */
   readonly ttl?: { readonly attribute: string; readonly serial: number } | undefined;
-  /** From the oldest to the latest. */
+  /** The streams, from the oldest to the latest. */
   readonly streams: readonly StreamDefinition[];
   readonly tags: readonly { readonly Key: string; readonly Value: string }[];
   readonly isProtected: boolean;
@@ -68,7 +71,7 @@ export interface TableDefinition extends ThroughputSettings {
 export class Table {
   readonly name: string;
   readonly keyspace: { readonly name: string; readonly id: KeyspaceId };
-  /** Of the record. */
+  /** The revision of the keyspace's record. */
   readonly revision: number;
   readonly definition: TableDefinition;
 
@@ -104,7 +107,7 @@ export class Table {
     return this.definition.key;
   }
 
-  /** Those from before a restore do not lead to the restored items. */
+  /** The streams of the present keyspace. Those from before a restore do not lead to the restored items. */
   get streams(): readonly StreamDefinition[] {
     return this.definition.streams.filter(({ keyspaceId }) => keyspaceId === this.keyspace.id);
   }
@@ -129,7 +132,7 @@ export class Table {
 
 const DIGEST_SUFFIX = /\.[0-9a-f]{32}$/;
 
-/** The name of the table itself if a keyspace can have that. Otherwise its beginning and its digest. */
+/** The keyspace of a table. It has the name of the table if that is allowed, and otherwise its beginning and its digest. */
 export function toKeyspaceName(table: string): string {
   const isAllowed = (name: string): boolean => isKeyspaceName(name) && !isStagingKeyspace(name);
   if (isAllowed(table) && !DIGEST_SUFFIX.test(table)) return table;

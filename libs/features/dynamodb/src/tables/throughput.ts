@@ -12,6 +12,7 @@ const maximum = z.int().min(-1).optional();
 const onDemand = z.object({ MaxReadRequestUnits: maximum, MaxWriteRequestUnits: maximum });
 const rate = z.int().min(0).optional();
 const warm = z.object({ ReadUnitsPerSecond: rate, WriteUnitsPerSecond: rate });
+/** The members of requests that set the throughput of a table or an index. */
 export const throughputMembers = {
   ProvisionedThroughput: provisioned.optional(),
   OnDemandThroughput: onDemand.optional(),
@@ -20,6 +21,7 @@ export const throughputMembers = {
 
 type Provisioned = z.output<typeof provisioned>;
 
+/** The throughput that was requested, as it is stored. */
 export interface ThroughputSettings {
   /** Undefined: `PAY_PER_REQUEST`. */
   readonly throughput?: Provisioned | undefined;
@@ -30,7 +32,12 @@ export interface ThroughputSettings {
   readonly decreasedAtMs?: number | undefined;
 }
 
-/** Members that the request lacks keep their values, unless they belong to the other billing mode. @throws DynamoDbError */
+/**
+ * Applies the throughput in a request. Members that the request lacks keep their values, unless they belong to the other
+ * billing mode.
+ *
+ * @throws DynamoDbError
+ */
 export function changeThroughput(
   before: ThroughputSettings,
   request: z.output<z.ZodObject<typeof throughputMembers>>,
@@ -53,7 +60,11 @@ export function changeThroughput(
   };
 }
 
-/** @param status of the table or index. Terraform's AWS provider waits for it in `WarmThroughput`, since version 6.13. */
+/**
+ * The members of a description that report throughput.
+ *
+ * @param status of the table or index. Terraform's AWS provider waits for it in `WarmThroughput`, since version 6.13.
+ */
 export function describeThroughput(settings: ThroughputSettings, status: string): object {
   return {
     ProvisionedThroughput: {

@@ -12,7 +12,7 @@ import type { Table } from './table.ts';
 const PASS_MS = 5000;
 /** Each table adds so much to the pause, so that the load of idle tables is bounded. */
 const TABLE_MS = 20;
-/** The items of one table that are deleted before the next one has its turn. */
+/** The maximum number of items that one pass deletes from one table. */
 const BATCH_ITEMS = 200;
 /** DynamoDB takes an earlier time for a mistake, and keeps the item. */
 const OLDEST_SECONDS = 5 * 365 * 24 * 60 * 60;

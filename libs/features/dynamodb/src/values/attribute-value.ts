@@ -22,10 +22,13 @@ export interface Value {
 /** Attributes by name. It has no prototype, because any name is valid. */
 export type Item = Readonly<Record<string, Value>>;
 
+/** The data type descriptors of the API. */
 export const VALUE_TYPES = ['S', 'N', 'B', 'BOOL', 'NULL', 'SS', 'NS', 'BS', 'L', 'M'] as const;
+/** The name of the only member of a {@link Value}. */
 export type ValueType = (typeof VALUE_TYPES)[number];
 /** The types that keys can have. */
 export type ScalarType = 'S' | 'N' | 'B';
+/** Sets of strings, numbers and binary values, which are never empty. */
 export type SetType = 'SS' | 'NS' | 'BS';
 
 const TYPES: ReadonlySet<string> = new Set(VALUE_TYPES);
@@ -35,23 +38,28 @@ const EMPTY_SETS = {
   BS: 'Binary sets should not be empty',
 };
 
+/** A new item without a prototype, with the attributes of the sources. Later sources override earlier ones. */
 export function createItem(...sources: readonly (Item | undefined)[]): Record<string, Value> {
   return Object.assign(Object.create(null) as Record<string, Value>, ...sources) as Record<string, Value>;
 }
 
+/** The type of a value that has been validated. */
 export function typeOf(value: Value): ValueType {
   for (const type in value) return type as ValueType;
   throw new TypeError('a value has a type');
 }
 
+/** Whether this is one of the three types of sets. */
 export function isSetType(type: ValueType): type is SetType {
   return type === 'SS' || type === 'NS' || type === 'BS';
 }
 
+/** Whether values of this type have an order, and can be keys. */
 export function isScalarType(type: ValueType): type is ScalarType {
   return type === 'S' || type === 'N' || type === 'B';
 }
 
+/** Whether parsed JSON is an object, and neither an array nor null. */
 export function isObject(json: unknown): json is Readonly<Record<string, unknown>> {
   return typeof json === 'object' && json !== null && !Array.isArray(json);
 }
@@ -150,16 +158,17 @@ function readText(json: unknown): string {
   return json;
 }
 
-/** Only the canonical form. Node.js skips what it cannot decode. */
+/** Whether a text is canonical base64. Decoding alone cannot tell, because Node.js skips invalid characters. */
 export function isBase64(text: string): boolean {
   return text === '' || Buffer.from(text, 'base64').toString('base64') === text;
 }
 
+/** The error for nesting beyond `ITEM_DEPTH_MAX`. */
 export function tooDeep(): Error {
   return invalid('Nesting Levels have exceeded supported limits');
 }
 
-/** 1 for a value without elements. */
+/** The nesting of lists and maps; 1 for a value without elements. */
 export function depthOf({ L, M }: Value): number {
   const children = L ?? (M && Object.values(M)) ?? [];
   return 1 + children.reduce((depth, child) => Math.max(depth, depthOf(child)), 0);
@@ -172,6 +181,7 @@ export function sizeOfItem(item: Item | undefined): number {
   return size;
 }
 
+/** The size of a value in bytes, by the rules of {@link sizeOfItem}. */
 export function sizeOfValue(value: Value): number {
   const type = typeOf(value);
   if (isScalarType(type)) return sizeOfScalar(type, value[type] as string);
@@ -199,7 +209,7 @@ export function compareValues(left: Value, right: Value): number | undefined {
   return Buffer.compare(toBytes(left), toBytes(right));
 }
 
-/** Sets and maps have no order. */
+/** Whether two values are equal, regardless of the order within sets and maps. */
 export function isEqual(left: Value, right: Value | undefined): boolean {
   const type = typeOf(left);
   if (right === undefined || type !== typeOf(right)) return false;
@@ -212,6 +222,7 @@ export function isEqual(left: Value, right: Value | undefined): boolean {
   return left.M === undefined ? left[type] === right[type] : isSameItem(left.M, right.M as Item);
 }
 
+/** Whether two items have the same attributes, with equal values. */
 export function isSameItem(left: Item, right: Item): boolean {
   const names = Object.keys(left);
   return (

@@ -95,7 +95,7 @@ export function encodeItem(item: Item, bytesMax = VALUE_BYTES_MAX): Uint8Array {
   return join();
 }
 
-/** Undefined unless the bytes are a JSON object. */
+/** The inverse of {@link encodeItem}. Undefined unless the bytes are a JSON object. */
 export function decodeItem(bytes: Uint8Array): Item | undefined {
   const json = parseDocument(bytes);
   if (!isMap(json)) return undefined;
@@ -174,7 +174,7 @@ function toValue(json: unknown): Value {
   return readTagged(name, inner) ?? { M: createItem({ [name]: inner }) };
 }
 
-/** Undefined unless {@link formatValue} writes it so. */
+/** Decodes a binary value or a set; undefined unless it has exactly the form that {@link formatValue} writes. */
 function readTagged(tag: string, { S: text, L: elements }: Value): Value | undefined {
   if (tag === HEX_MEMBER && text !== undefined && text.length <= 2 * PARTITION_KEY_BYTES_MAX)
     return /^(?:[0-9a-f]{2})*$/.test(text) ? { B: Buffer.from(text, 'hex').toString('base64') } : undefined;

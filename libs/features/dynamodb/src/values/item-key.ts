@@ -18,8 +18,10 @@ export type KeySchema = readonly (KeyAttribute & {
   readonly extendsPartition?: true;
 })[];
 
+/** The API's names for the partition key and the sort key. */
 export type KeyType = 'HASH' | 'RANGE';
 
+/** Whether the attribute at this position belongs to the partition key or to the sort key. */
 export function keyTypeAt(schema: KeySchema, position: number): KeyType {
   return position === 0 || schema[position].extendsPartition === true ? 'HASH' : 'RANGE';
 }
@@ -31,19 +33,22 @@ function toKeyValue(value: Value): KeyValue {
     : { type: 'N', text: value.N };
 }
 
+/** The part of a row's key that stands for the partition key (docs/formats/dynamodb.md). */
 export function encodePartition(value: Value): string {
   return formatPartitionKey(toKeyValue(value));
 }
 
+/** The part of a row's key that stands for the sort key. Its bytes have the order of the values. */
 export function encodeSortKey(value: Value): string {
   return formatSortKey(toKeyValue(value));
 }
 
-/** @param item has valid key attributes */
+/** The key of the row of an item. @param item has valid key attributes */
 export function encodeKey(schema: KeySchema, item: Item): string {
   return formatRowKey(schema.map(({ name }) => toKeyValue(item[name])));
 }
 
+/** The key attributes of an item, which must have all of them. */
 export function pickKey(schema: KeySchema, item: Item): Item {
   const key = createItem();
   for (const { name } of schema) key[name] = item[name];
@@ -98,7 +103,7 @@ export function checkIndexKey(index: string, schema: KeySchema, item: Item): voi
 
 const NOT_VALID = 'One or more parameter values are not valid.';
 
-/** @throws DynamoDbError */
+/** Refuses a key attribute that is empty or too long. @throws DynamoDbError */
 export function checkKeySize(name: string, value: Value, keyType: KeyType): void {
   const problem = findSizeProblem(value, keyType);
   if (problem === 'empty') throw invalid(`${NOT_VALID} ${describeEmpty(value)} Key: ${name}`);

@@ -30,14 +30,14 @@ export function toCanonicalNumber(text: string): string {
   return formatDecimal(number);
 }
 
-/** For the numbers of stored documents. Other protocols can write one beyond the limits, which keeps its text. */
+/** The canonical form of a number in a stored document. Other protocols can write one beyond the limits, which keeps its text. */
 export function readStoredNumber(text: string): string {
   if (CANONICAL.test(text) || text.length > TEXT_CHARS) return text;
   const number = parseDecimal(text);
   return findProblem(number) === undefined ? formatDecimal(number) : text;
 }
 
-/** @throws DynamoDbError if an operand or the exact result is beyond the limits */
+/** Adds or subtracts exactly. @throws DynamoDbError if an operand or the exact result is beyond the limits */
 export function addNumbers(left: string, right: string, sign: 1 | -1 = 1): string {
   if (SMALL_INTEGER.test(left) && SMALL_INTEGER.test(right))
     return String(Number(left) + sign * Number(right) + 0);
@@ -47,6 +47,7 @@ export function addNumbers(left: string, right: string, sign: 1 | -1 = 1): strin
   return toCanonicalNumber(numericText(sum));
 }
 
+/** Compares two numbers exactly, and returns -1, 0 or 1. */
 export function compareNumbers(left: string, right: string): number {
   // Rounding to doubles keeps the order, and can only make different numbers equal.
   return (
@@ -55,7 +56,7 @@ export function compareNumbers(left: string, right: string): number {
   );
 }
 
-/** One byte for two significant digits, one for the exponent, and one for a minus sign. */
+/** The billed size of a number: one byte for two significant digits, one for the exponent, and one for a minus sign. */
 export function sizeOfNumber(text: string): number {
   const first = text.search(/[1-9]/);
   if (first < 0) return 1;
@@ -74,6 +75,7 @@ export function toJsonNumber(text: string): string {
   return `${sign < 0 ? '-' : ''}${digits || 0}e${exponent}`;
 }
 
+/** Whether a stored number is within DynamoDB's limits of precision and magnitude. */
 export function isValidNumber(text: string): boolean {
   return CANONICAL.test(text) || (text.length <= TEXT_CHARS && findProblem(parseDecimal(text)) === undefined);
 }

@@ -22,8 +22,9 @@ export type { MigrationState };
 /** The path or the file URL of a directory, or the texts of its files by their names. */
 export type MigrationSource = string | URL | Readonly<Record<string, string>>;
 
+/** The options of {@link migrate}, which correspond to those of `holdfast migrate`. */
 export interface MigrateOptions extends Omit<RunOptions, 'sleep' | 'wallMs' | 'random' | 'keyspace'> {
-  /** Of the records and the lock. It is created if needed. Default: `migrations`. */
+  /** The keyspace of the records and the lock. It is created if needed. Default: `migrations`. */
   readonly keyspace?: string | undefined;
 }
 

@@ -49,7 +49,7 @@ import {
 import { ClusterRecords } from '../cluster-records.ts';
 const KEYSPACE = MEMBERSHIP_KEYSPACE as KeyspaceId;
 const TYPE = utf8('application/json');
-/** The cluster updates the record too: it adds the disk ids of nodes. */
+/** The attempts of a compare-and-set of the members. The cluster updates the record too: it adds the disk ids of nodes. */
 const TRIES_MAX = 20;
 /** Time for the parts of a status that need a majority. */
 const STATUS_MS = 2000;

@@ -46,7 +46,7 @@ export interface ClusterRange {
 
 /** The members of the cluster, and those that it had. */
 export interface ClusterRecord {
-  /** By id. */
+  /** The members, sorted by id. */
   readonly members: readonly ClusterMember[];
   /** Ids of former members. They are never used again. */
   readonly removed: readonly NodeId[];
@@ -56,13 +56,16 @@ export interface ClusterRecord {
 
 /** The current state of the cluster, as seen by a client. */
 export interface ClusterStatus {
-  /** By id. `connected`: this client, or its gateway, has a connection to the node, or could open one within a second. */
+  /**
+   * The members, sorted by id. `connected`: this client, or its gateway, has a connection to the node, or could open one within
+   * a second.
+   */
   readonly members: readonly (ClusterMember & {
     readonly connected: boolean;
     /** The node through which that connection goes. Absent when it is direct. */
     readonly relayedVia?: NodeId;
   })[];
-  /** By id. The leader of each range; 0 = none was found. */
+  /** The leader of each range, sorted by the ids of the ranges; 0 = none was found. */
   readonly ranges: readonly { readonly id: RangeId; readonly leader: NodeId | 0 }[];
   /** As in {@link ClusterRecord}. Absent while there are none. */
   readonly removed?: readonly NodeId[];
@@ -123,9 +126,9 @@ export interface Cluster {
    * @throws HoldfastError `HF_BAD_REQUEST` when the range cannot live there; `HF_CONFLICT` in the first seconds after a split
    */
   move(range: RangeId, nodes: readonly NodeId[]): Promise<void>;
-  /** @throws HoldfastError as {@link change}. */
+  /** Starts a change that adds one node. @throws HoldfastError as {@link change}. */
   addNode(id: NodeId, address: Address): Promise<void>;
-  /** @throws HoldfastError as {@link change}. */
+  /** Starts a change that removes one node. @throws HoldfastError as {@link change}. */
   removeNode(id: NodeId): Promise<void>;
   /**
    * Starts a change; {@link settled} waits for its end. Nodes that are added and removed in one change are exchanged in

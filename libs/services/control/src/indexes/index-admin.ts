@@ -425,7 +425,7 @@ export class IndexAdmin implements DirectIndexes {
     await this.#change(concluded, { ...record, replaces: undefined }, options, steps);
   }
 
-  /** Undefined while the index is being built. */
+  /** The record after the end of a build; undefined while the index is being built. */
   async #concluded(stored: Stored, options: CallOptions): Promise<Stored | undefined> {
     const { record } = stored;
     if (record.isBuilt === true || record.state === 'failed') return stored;

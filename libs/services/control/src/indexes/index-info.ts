@@ -30,6 +30,7 @@ export interface NewIndexOptions extends CallOptions, Omit<CreateIndexBody, 'fie
 /** An index and its state. */
 export interface IndexInfo extends Index {}
 
+/** The result of creating an index that may already exist. */
 export interface EnsuredIndex {
   readonly info: IndexInfo;
   /** False: it has existed before. */
@@ -47,7 +48,7 @@ export interface VerifiedIndex extends VerifiedIndexShape {}
 /** A definition as it is stored: the fields with their directions, and the condition, as the caller has written them, and their meaning. */
 export type RecordedDefinition = Pick<IndexRecord, 'fields' | 'where' | 'compiled'>;
 
-/** @throws HoldfastError HF_INDEX_INVALID */
+/** Compiles the definition of an index for its record. @throws HoldfastError HF_INDEX_INVALID */
 export function recordDefinition(
   fields: readonly IndexFieldOption[],
   where: string | undefined,

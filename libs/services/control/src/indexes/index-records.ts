@@ -9,6 +9,7 @@ import type { CallOptions, RequestedStep, Transport } from '@holdfast/transport'
 import { OpKind } from '@holdfast/wire';
 import { ClusterRecords, type StoredRecord } from '../cluster-records.ts';
 
+/** The record of an index, with its revision. */
 export type Stored = StoredRecord<IndexRecord>;
 
 /** See `Membership.recoveredAt`; 0: the cluster has never been recovered. */

@@ -17,7 +17,7 @@ import { BUILDING, type IndexInfo } from './index-info.ts';
 import type { RecordedCalls } from '../recorded-calls.ts';
 import type { DefinitionOptions } from '../cluster-records.ts';
 
-/** The pauses between two looks at a build, in milliseconds. */
+/** The intervals at which the state of a build is polled, in milliseconds. */
 const POLL_MS = { base: 10, cap: 250 } as const;
 /** The share of its deadline for which `CREATE INDEX` waits for the build. The rest is for the response. */
 const WAITING_SHARE = 0.5;

@@ -24,7 +24,7 @@ export interface Indexes<Keyspace = string> {
     fields: readonly IndexFieldOption[],
     options?: NewIndexOptions,
   ): Promise<IndexInfo>;
-  /** Sorted by name. */
+  /** The indexes of a keyspace, sorted by name. */
   list(keyspace: Keyspace, options?: CallOptions): Promise<readonly IndexInfo[]>;
   describe(keyspace: Keyspace, name: string, options?: CallOptions): Promise<IndexInfo>;
   /** Deletes an index. Queries and writes stop using it immediately; each range removes its entries in the background. */

@@ -1,4 +1,5 @@
-import { copyBytes, EMPTY_BYTES, type KeyspaceId } from '@holdfast/io';
+import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import { assert, copyBytes, EMPTY_BYTES, type KeyspaceId } from '@holdfast/io';
 import { type OpResult, type Transport, type CallOptions, asIs, execute } from '@holdfast/transport';
 import { OpKind } from '@holdfast/wire';
 
@@ -9,6 +10,7 @@ export async function dropPages(
   keysMax: number,
   { signal, deadlineMs }: CallOptions,
 ): Promise<number> {
+  assert(keyspace !== SYSTEM_KEYSPACE_ID, 'the system keyspace is never dropped');
   let count = 0;
   let from: Uint8Array | undefined = EMPTY_BYTES;
   while (from !== undefined) {

@@ -28,7 +28,7 @@ import {
   findExceededBound,
   type KeyspaceRestore,
 } from '@holdfast/catalog';
-import type { KeyspaceId, NodeId, Revision } from '@holdfast/io';
+import { assert, type KeyspaceId, type NodeId, type Revision } from '@holdfast/io';
 import type { RequestedStep, Transport, CallOptions } from '@holdfast/transport';
 import {
   afterChange,
@@ -126,7 +126,7 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     return (await this.#readInternal(name, options))?.record.state === 'active';
   }
 
-  /** Whether {@link openCompanion} has created one. */
+  /** Whether {@link openCompanion} has created the companion of a keyspace. */
   async hasCompanion(name: string, options: CallOptions): Promise<boolean> {
     const { record } = await this.#active(name, options);
     return record.staging === undefined && this.isActive(companionName(record), options);
@@ -407,9 +407,9 @@ export class KeyspaceAdmin implements DirectKeyspaces {
       const detail = 'this table of DynamoDB has deletion protection: disable it with UpdateTable first';
       throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
     }
-    const doomed = stored.record.state === 'active' ? await this.#doom(stored, options) : stored;
-    await afterChange('the keyspace is being deleted', () => this.#close(doomed, options));
-    return toKeyspaceInfo(doomed);
+    const deleting = stored.record.state === 'active' ? await this.#markDeleting(stored, options) : stored;
+    await afterChange('the keyspace is being deleted', () => this.#close(deleting, options));
+    return toKeyspaceInfo(deleting);
   }
 
   async replicas(name: string, options: CallOptions = {}): Promise<readonly ReplicaState[]> {
@@ -446,11 +446,11 @@ export class KeyspaceAdmin implements DirectKeyspaces {
   }
 
   /** Removes the name from all new maps. */
-  async #doom({ record, revision }: Stored, options: CallOptions): Promise<Stored> {
-    const doomed: KeyspaceRecord = { ...record, state: 'deleting' };
-    const changed = await this.#change(doomed, revision, options);
+  async #markDeleting({ record, revision }: Stored, options: CallOptions): Promise<Stored> {
+    const deleting: KeyspaceRecord = { ...record, state: 'deleting' };
+    const changed = await this.#change(deleting, revision, options);
     if (changed === undefined) throw new HoldfastError('HF_CONFLICT');
-    return { record: doomed, revision: changed };
+    return { record: deleting, revision: changed };
   }
 
   /**
@@ -458,6 +458,7 @@ export class KeyspaceAdmin implements DirectKeyspaces {
    * repeated, also concurrently.
    */
   async #close({ record, revision }: Stored, options: CallOptions): Promise<void> {
+    assert(record.state === 'deleting', 'a keyspace is closed only after its deletion is recorded');
     await dropPages(this.#transport, record.id as KeyspaceId, 0, options);
     if (record.fenced !== undefined) await this.fences.change('unfence', record.fenced, record.id, options);
     // Leaderless replicas have no log in which they could be closed, and would acknowledge writes that are then lost.
@@ -474,6 +475,7 @@ export class KeyspaceAdmin implements DirectKeyspaces {
 
   /** Deletes the companion of a `deleting` keyspace, which cannot get a new one. Can be repeated, also concurrently. */
   async #closeCompanion(owner: KeyspaceRecord, options: CallOptions): Promise<void> {
+    assert(owner.successor === undefined, 'a companion passes to the successor of its keyspace');
     const name = companionName(owner);
     let stored = await this.#readInternal(name, options);
     if (stored?.record.state === 'active') {
@@ -542,7 +544,7 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     return this.#records.read(keyspaceRecordKey(name), options);
   }
 
-  /** Undefined after a concurrent change. */
+  /** Replaces a record, and returns its revision; undefined after a concurrent change. */
   #change(record: KeyspaceRecord, before: number, options: CallOptions): Promise<Revision | undefined> {
     return this.#write(record.name, before, [putStep(record)], options);
   }
@@ -585,6 +587,7 @@ function putStep(record: KeyspaceRecord): RequestedStep {
 
 /** The steps that make a staging keyspace an ordinary one. */
 function renaming(staged: KeyspaceRecord, name: string): readonly RequestedStep[] {
+  assert(staged.staging !== undefined, 'only a staging keyspace is renamed');
   return [
     { kind: OpKind.delete, key: keyspaceRecordKey(staged.name) },
     putStep({ ...staged, name, staging: undefined, fenced: undefined }),

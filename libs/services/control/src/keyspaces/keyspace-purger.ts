@@ -9,6 +9,7 @@ export const PURGE_INTERVAL_MS = 60_000;
 /** Delay after a failed attempt, in milliseconds. */
 const FAILED_MS = { base: 1000, cap: PURGE_INTERVAL_MS };
 
+/** The dependencies and the callbacks of a {@link KeyspacePurger}. */
 export interface PurgerOptions {
   readonly keyspaces: Pick<KeyspaceAdmin, 'abortStalledRestores' | 'deleted' | 'purge'>;
   /** The indexes of the keyspaces: interrupted changes of them are completed, too. */
@@ -19,7 +20,7 @@ export interface PurgerOptions {
   readonly random: Random;
   /** All data of a keyspace were removed. */
   readonly purged?: (name: string, keys: number) => void;
-  /** The next attempt continues. */
+  /** Reports an error. The next attempt continues. */
   readonly failed?: (error: HoldfastError) => void;
 }
 

@@ -29,15 +29,15 @@ export interface KeyspaceSettings extends Omit<UpdateKeyspaceBody, 'replicationF
 export interface KeyspaceInfo extends Required<
   Omit<KeyspaceSettings, 'replication' | 'leaderZone' | 'quotaBytes'>
 > {
-  /** Absent: no limit. */
+  /** The limit for its size, in bytes. Absent: no limit. */
   readonly quotaBytes?: number | undefined;
   /** It exceeded its quota when it was last measured. */
   readonly isFull?: true | undefined;
-  /** Only of a table of DynamoDB: who has created it. Not reported over a gateway. */
+  /** The creator of a table of DynamoDB. A gateway does not report it. */
   readonly owner?: KeyspaceRecord['owner'];
-  /** Absent: any zone. */
+  /** The preferred zone of its leaders. Absent: any zone. */
   readonly leaderZone?: string | undefined;
-  /** With the nodes of a leaderless keyspace. */
+  /** The kind of replication, with the nodes of a leaderless keyspace. */
   readonly replication:
     | 'raft'
     | (LeaderlessSettings & { readonly replicas: readonly { readonly node: NodeId }[] });
@@ -54,9 +54,9 @@ export interface KeyspaceInfo extends Required<
    * `whole` is true, and otherwise those of some rows. Absent: none.
    */
   readonly restores?: KeyspaceRecord['restores'];
-  /** Only of a temporary keyspace of a restore or a drill. Not reported over a gateway. */
+  /** The purpose of a temporary keyspace of a restore or a drill. A gateway does not report it. */
   readonly staging?: StagingState | undefined;
-  /** Only of a table of DynamoDB. A gateway reports only its key attributes. */
+  /** The definition of a table of DynamoDB. A gateway reports only its key attributes. */
   readonly table?: KeyspaceRecord['table'];
   /**
    * Only with the option `sizes`: an estimate of its rows and their bytes. Absent if the token cannot read all its keys, or if its nodes
@@ -75,6 +75,7 @@ const NAME_RULE = `a name has at most ${KEYSPACE_NAME_BYTES_MAX} letters, digits
 
 const MERGING_VALUES = ['counter', 'set', 'concurrent'] as const;
 
+/** The settings of a keyspace, validated and with their defaults. */
 export interface Chosen extends Pick<
   KeyspaceRecord,
   'defaultTtlMs' | 'keyBytesMax' | 'valueBytesMax' | 'retentionMs' | 'leaderZone' | 'quotaBytes'
@@ -82,7 +83,7 @@ export interface Chosen extends Pick<
   readonly replication: 'raft' | LeaderlessSettings;
 }
 
-/** @throws HoldfastError `HF_KEYSPACE_INVALID` */
+/** Refuses a name that users cannot give to a keyspace. @throws HoldfastError `HF_KEYSPACE_INVALID` */
 export function checkKeyspaceName(name: string): void {
   if (!isKeyspaceName(name)) throw new HoldfastError('HF_KEYSPACE_INVALID', { detail: NAME_RULE });
   if (isStagingKeyspace(name)) {
@@ -192,7 +193,7 @@ export interface Keyspaces {
   create(name: string, settings?: KeyspaceSettings, options?: DefinitionOptions): Promise<KeyspaceInfo>;
   /** All keyspaces by name, including those whose deletion has not reached every range. */
   list(options?: DescribeOptions): Promise<readonly KeyspaceInfo[]>;
-  /** Undefined if there is none with this name. */
+  /** The settings and the state of a keyspace; undefined if there is none with this name. */
   describe(name: string, options?: DescribeOptions): Promise<KeyspaceInfo | undefined>;
   /**
    * Changes the given settings. Omitted ones stay, also within `replication`, and existing values keep their time to live. The

@@ -17,7 +17,7 @@ export class QuotaMonitor {
   readonly #transport: Transport;
   readonly #admin: Pick<KeyspaceAdmin, 'listAll' | 'setFull'>;
   readonly #failed: ((error: Error) => void) | undefined;
-  /** By name, as of {@link #revision} or later. */
+  /** The keyspaces by name, as of {@link #revision} or later. */
   #keyspaces: ReadonlyMap<string, KeyspaceInfo> = new Map();
   #revision: number | undefined;
   readonly #task: PeriodicTask;

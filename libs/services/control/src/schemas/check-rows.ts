@@ -14,6 +14,7 @@ export const LISTED_VIOLATIONS_MAX = 100;
 const PAGE_ROWS = 1000;
 const ROW_STEPS = 100;
 
+/** The parameters of {@link checkRows}. */
 export interface RowCheck {
   readonly keyspace: KeyspaceId;
   readonly schema: Schema;

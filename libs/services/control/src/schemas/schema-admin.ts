@@ -70,7 +70,7 @@ const APPLYING = 'the change of the schema is being applied';
 
 /** What binds with the schemas, apart from indexes. */
 export interface SchemaUsers {
-  /** That of this client. */
+  /** The schema cache of this client. */
   readonly cache: Pick<SchemaCache, 'clear'>;
   /** The name of a feed of the keyspace whose condition would mean something else with these types. */
   findRetypedFeed(keyspace: string, types: FieldTypes, options: CallOptions): Promise<string | undefined>;
@@ -418,7 +418,7 @@ function define(schema: JsonSchema): SchemaDefinition {
   }
 }
 
-/** As many as fit into a record beside the largest definitions. */
+/** The first violations, as many as fit into a record beside the largest definitions. */
 function keepFirst(violations: SchemaFindings['violations']): SchemaFindings['violations'] {
   let chars = 0;
   return violations

@@ -26,6 +26,7 @@ export interface SchemaInfo extends Omit<KeyspaceSchema, 'schema'> {
 /** One page of a check. It lists all of its invalid rows. */
 export interface ViolationPage extends ViolationPageShape {}
 
+/** The options of {@link Schemas.check}. */
 export interface CheckOptions extends CallOptions {
   /** For a dry run: the schema to check against. Default: that of the keyspace. */
   readonly schema?: JsonSchema | undefined;
@@ -49,7 +50,7 @@ export interface Schemas<Keyspace = string> {
    * would change the type of a field of an index or a feed
    */
   set(keyspace: Keyspace, schema: JsonSchema, options?: DefinitionOptions): Promise<SchemaInfo>;
-  /** Undefined if the keyspace has no schema. */
+  /** The schema of a keyspace and the state of its validation; undefined if it has none. */
   describe(keyspace: Keyspace, options?: CallOptions): Promise<SchemaInfo | undefined>;
   /** Removes the schema, if there is one. @throws HoldfastError `HF_CONFLICT` if an index or a feed takes the type of a field from it */
   delete(keyspace: Keyspace, options?: DefinitionOptions): Promise<void>;

@@ -21,6 +21,7 @@ const LOG_KIND: ProducerKind = {
 };
 const ALL_CHANGES: FollowedChanges = { prefix: '', maxLagMs: FEED_LAG_MS_DEFAULT };
 
+/** Runs the producers that append the changes of a keyspace to a change log. */
 export const LOG_SOURCE: ProducerSource<FollowedChanges, FeedCheckpoint> = {
   kind: LOG_KIND.name,
   isContinuous: true,
@@ -35,11 +36,13 @@ export const LOG_SOURCE: ProducerSource<FollowedChanges, FeedCheckpoint> = {
     ),
 };
 
+/** Identifies a change log by the name of its keyspace and its own. */
 export interface ChangeLogName {
   readonly keyspace: string;
   readonly name: string;
 }
 
+/** The state and the checkpoint of a change log. */
 export interface ChangeLogInfo extends Pick<FeedCheckpoint, 'startRevision' | 'revision' | 'events'> {
   readonly name: string;
   /** `ending`: it still lacks changes from before its end. `failed`: it lacks later changes, for the reason in `failure`. */
@@ -47,14 +50,16 @@ export interface ChangeLogInfo extends Pick<FeedCheckpoint, 'startRevision' | 'r
   readonly failure: string | undefined;
 }
 
+/** A request for at most `limit` consecutive entries. */
 export interface ChangeLogRead extends ChangeLogName {
   /** The first position; empty: the oldest one. */
   readonly from: string;
   readonly limit: number;
-  /** The last entry can exceed it. */
+  /** The limit for the size of the page. The last entry can exceed it. */
   readonly bytesMax: number;
 }
 
+/** Consecutive entries of a change log, from one snapshot. */
 export interface ChangeLogPage {
   readonly entries: readonly ChangeLogEntry[];
   /** The log had no further entry. */
@@ -96,7 +101,7 @@ export class ChangeLogs {
     });
   }
 
-  /** The log still gets the writes that have been acknowledged, and stays readable. */
+  /** Stops a log. The log still gets the writes that have been acknowledged, and stays readable. */
   end(log: ChangeLogName, options: RequestOptions): Promise<void> {
     return this.#run(log.keyspace, options, async (call) => {
       const { record: known } = await this.#producers.get(log, call);
@@ -112,7 +117,7 @@ export class ChangeLogs {
     });
   }
 
-  /** Its entries expire by themselves. */
+  /** Deletes a log, and returns whether it existed. Its entries expire by themselves. */
   delete(log: ChangeLogName, options: RequestOptions): Promise<boolean> {
     return this.#run(log.keyspace, options, async (call) => this.#producers.delete(log, call, deleteHold));
   }

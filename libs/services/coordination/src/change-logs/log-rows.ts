@@ -7,7 +7,7 @@
  * parts: u32 length of the head | head, as JSON | old value | new value
  * ```
  */
-import { concatBytes, decodeUtf8, fromHex, loadU32, storeU32, toHex, utf8 } from '@holdfast/io';
+import { assert, concatBytes, decodeUtf8, fromHex, loadU32, storeU32, toHex, utf8 } from '@holdfast/io';
 import { VALUE_BYTES_MAX } from '@holdfast/wire';
 import type { FeedEvent } from '../feeds/events.ts';
 import { type Destination, type EventBatch, EVENTS_MAX } from '../feeds/queue-destination.ts';
@@ -27,6 +27,7 @@ interface LoggedValue {
   readonly value: Uint8Array;
 }
 
+/** One change of a key, with its values before and after. */
 export interface ChangeLogEntry extends Pick<FeedEvent, 'type' | 'key'> {
   readonly position: string;
   readonly old: LoggedValue | undefined;
@@ -37,7 +38,7 @@ export interface ChangeLogEntry extends Pick<FeedEvent, 'type' | 'key'> {
 type Head = readonly [FeedEvent['type'], string, ...(readonly [string, number] | null)[]];
 
 /**
- * Above the positions of all changes up to this revision, and not above any later one.
+ * A position that is above the positions of all changes up to this revision, and not above any later one.
  *
  * @param events so many entries are known to precede it
  */
@@ -64,6 +65,7 @@ function eventAt(position: string): number {
   return Number(position.slice(REVISION_DIGITS));
 }
 
+/** The revision of the change at a position. */
 export function revisionAt(position: string): number {
   return Number(position.slice(0, REVISION_DIGITS));
 }
@@ -93,6 +95,7 @@ function encodeEntry({ type, key, old, new: current }: FeedEvent): Uint8Array {
   return concatBytes([length, text, ...values.flatMap((one) => (one === undefined ? [] : [one.value]))]);
 }
 
+/** Decodes the concatenated parts of an entry. Its values are views of `bytes`. */
 export function decodeEntry(position: string, bytes: Uint8Array): ChangeLogEntry {
   let at = 4 + loadU32(bytes, 0);
   const [type, key, ...sizes] = JSON.parse(decodeUtf8(bytes.subarray(4, at)) ?? '') as Head;
@@ -102,7 +105,7 @@ export function decodeEntry(position: string, bytes: Uint8Array): ChangeLogEntry
   return { position, type, key: fromHex(key), old, new: current };
 }
 
-/** It is never full: its rows expire. */
+/** Writes the events of a feed to a change log. It is never full: its rows expire. */
 export class LogDestination implements Destination {
   readonly room: number = EVENTS_MAX;
   readonly #rows: Place;
@@ -143,6 +146,7 @@ export class LogDestination implements Destination {
 
   #put(draft: Draft, position: string, entry: Uint8Array): void {
     const last = Math.ceil(entry.length / VALUE_BYTES_MAX) - 1;
+    assert(last <= 9, 'the number of a part has one digit');
     for (let part = 0; part <= last; part++) {
       const place = { ...this.#rows, key: `${this.#rows.key}${position}${part}${last}` };
       draft.putBytes(

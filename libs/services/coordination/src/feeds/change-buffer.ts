@@ -11,6 +11,7 @@ import type { AbortSignalLike, Change, ChangeRecord, Transport, WatchHandle } fr
 import type { HoldfastError } from '@holdfast/wire';
 import { wait } from '../rows/wait.ts';
 
+/** The keys with a prefix. An empty `end` is the end of the keyspace. */
 export function toInterval(prefix: string): KeyInterval {
   const start = utf8(prefix);
   return { start, end: prefixEnd(start) ?? EMPTY_BYTES };
@@ -28,7 +29,7 @@ export class ChangeBuffer {
   readonly #transport: Transport;
   readonly #watch: WatchHandle;
   #changes: Change[] = [];
-  /** Those above `closed`, as they have arrived. */
+  /** The changes above `closed`, in the order of their arrival. */
   #open: Change[] = [];
   #error: HoldfastError | undefined;
   #wake: (() => void) | undefined;

@@ -12,17 +12,20 @@ const TEXT_TYPE = /^text\/[^;]+(?:;\s*charset="?utf-8"?\s*)?$/i;
 /** Escapes can make a text six times as long. Above this many characters more, it is base64 instead. */
 const ESCAPES_MAX = 64 * 1024;
 
+/** The value of a key at one revision. */
 export interface Version {
   readonly revision: number;
   readonly contentType: Uint8Array;
   readonly value: Uint8Array;
 }
 
+/** A version as the nodes keep it, which can have expired. */
 export interface StoredVersion extends Version {
   /** In milliseconds since 1970; 0 = never. */
   readonly expiresAtMs: number;
 }
 
+/** One change of a key, before it is formatted. An absent `old` or `new` means that the key had no value. */
 export interface FeedEvent {
   readonly type: 'existing' | 'put' | 'delete' | 'expire';
   readonly key: Uint8Array;
@@ -34,8 +37,8 @@ export interface FeedEvent {
 }
 
 /**
- * A value that has expired is deleted a moment later, unless a write replaces it first. Either way it gets an `expire` event, so the
- * old value of every event is the new value of the previous one.
+ * The events of one change. A value that has expired is deleted a moment later, unless a write replaces it first. Either way it
+ * gets an `expire` event, so the old value of every event is the new value of the previous one.
  *
  * @param old the stored version before the change
  */
@@ -78,7 +81,7 @@ function fulfils(where: Uint8Array, key: Uint8Array, version: Version | undefine
   }
 }
 
-/** @param omitsValues the short form for listings, of an event that is too large for them */
+/** The JSON text of an event. @param omitsValues the short form for listings, of an event that is too large for them */
 export function formatEvent(keyspace: string, event: FeedEvent, omitsValues = false): string {
   const { type, key, revision, matches } = event;
   const keyText = decodeUtf8(key);
@@ -116,7 +119,7 @@ function formatVersion(version: Version | undefined): string {
   return `{"revision":${version.revision},${type.member}${formatValue(version.value, type)}}`;
 }
 
-/** As in listings and watches. */
+/** Formats a value as JSON, text or base64, as listings and watches do. */
 function formatValue(value: Uint8Array, { isJson, isText }: ValueType): string {
   const text = isJson || isText ? decodeUtf8(value) : undefined;
   if (text !== undefined && isJson && isEmbeddable(value, text))

@@ -1,4 +1,13 @@
-import { compareBytes, copyBytes, fromHex, type KeyspaceId, type Random, toHex, utf8 } from '@holdfast/io';
+import {
+  assert,
+  compareBytes,
+  copyBytes,
+  fromHex,
+  type KeyspaceId,
+  type Random,
+  toHex,
+  utf8,
+} from '@holdfast/io';
 import type { ChangeRecord } from '@holdfast/transport';
 import { hasCode, OpKind, wallMsOfRevision } from '@holdfast/wire';
 import { HEARTBEAT_GAP_MS, HEARTBEAT_MS, readUptime, type Uptime, uptimeSince } from '../holds/uptime.ts';
@@ -38,6 +47,7 @@ const WINDOW_FIRST = 16;
 
 class LagExceeded extends Error {}
 
+/** Runs the producers that send the changes of a keyspace to a queue. */
 export function createFeedSource(random: Random): ProducerSource<FeedDefinition, FeedCheckpoint> {
   return {
     kind: FEED_KIND.name,
@@ -66,7 +76,7 @@ class FeedRun {
   readonly #where: Uint8Array | undefined;
   /** The time of the cluster minus the monotonic clock. */
   #offsetMs: number;
-  /** That of the last commit, which may still be running. */
+  /** The checkpoint of the last commit, which may still be running. */
   #checkpoint: FeedCheckpoint;
   #committing: Promise<unknown> = Promise.resolve();
   #committedMs: number;
@@ -203,6 +213,7 @@ class FeedRun {
       EVENTS_MAX,
       count < changes.length ? count + (count >> 2) + 1 : Math.max(this.#window, 2 * count),
     );
+    assert(count > 0, 'an empty batch accepts the first change');
     buffer.drop(count);
     const [last, next] = [changes[count - 1], buffer.peek(1).at(0)];
     if (versions[count - 1] === 'done' || (batch.events === 0 && !this.#isCommitDue)) return;
@@ -286,6 +297,7 @@ class FeedRun {
       ...changed,
       events: this.#checkpoint.events + events,
     };
+    assert(checkpoint.revision >= this.#checkpoint.revision, 'the checkpoint of a feed never goes back');
     this.#checkpoint = checkpoint;
     this.#committedMs = this.#nowMs;
     if (this.#committedMs - this.#heldMs >= HOLD_MOVE_MS) {

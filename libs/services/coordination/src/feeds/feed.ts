@@ -28,6 +28,7 @@ import type { Draft } from '../rows/draft.ts';
 import type { Place } from '../rows/keys.ts';
 import type { FeedDefinition, FeedInfo, FeedRequest, FeedSelection } from './feed-types.ts';
 
+/** The name and the limits of feeds as producers. */
 export const FEED_KIND: ProducerKind = {
   name: 'feed',
   perKeyspaceMax: FEEDS_PER_KEYSPACE_MAX,
@@ -37,6 +38,7 @@ export const FEED_KIND: ProducerKind = {
 /** A running feed moves its hold so often, in milliseconds. Each time, every node reads all holds. */
 export const HOLD_MOVE_MS = 60_000;
 
+/** The definition of a feed, as its row has it. */
 export interface StoredFeed extends FeedDefinition {
   /** Its condition as it was compiled when the feed was created, so that neither a schema nor a release changes its meaning. */
   readonly program?: string | undefined;
@@ -49,6 +51,7 @@ export interface FollowedChanges extends Pick<StoredFeed, 'prefix' | 'program' |
   readonly endRevision?: number | undefined;
 }
 
+/** The position of a feed, which is committed together with the events before it. */
 export interface FeedCheckpoint extends Pick<FeedInfo, 'startRevision' | 'revision' | 'events'> {
   /** A restore gives the keyspace another id. */
   readonly keyspaceId: number;
@@ -88,7 +91,12 @@ export function toDefinition(request: FeedRequest): FeedDefinition {
   };
 }
 
-/** @returns {@link StoredFeed.program} @throws HoldfastError `HF_BAD_REQUEST`, `HF_QUERY_INVALID`, `HF_QUERY_TOO_LARGE` */
+/**
+ * Compiles the condition of a feed.
+ *
+ * @returns {@link StoredFeed.program}
+ * @throws HoldfastError `HF_BAD_REQUEST`, `HF_QUERY_INVALID`, `HF_QUERY_TOO_LARGE`
+ */
 export function compileWhere(text: string, keyspace: string, schema: KeyspaceSchema): string | undefined {
   const condition = { text, parameters: [] };
   encodeFieldCondition(condition, keyspace);
@@ -105,6 +113,7 @@ export function compileWhere(text: string, keyspace: string, schema: KeyspaceSch
   }
 }
 
+/** Whether two feeds send the same changes to the same queue. Conditions are compared as text. */
 export function isSameSelection(a: FeedSelection, b: FeedSelection): boolean {
   const describe = ({ queue, prefix, where, includeExisting }: FeedSelection): string =>
     JSON.stringify([queue, prefix, where, includeExisting]);
@@ -128,6 +137,7 @@ export function putHold(
   return draft.put(toHold(id), hold);
 }
 
+/** Lets the nodes discard the history that {@link putHold} has retained. */
 export function deleteHold(draft: Draft, id: ProducerId): Draft {
   return draft.delete(toHold(id));
 }

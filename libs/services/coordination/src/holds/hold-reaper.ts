@@ -10,6 +10,7 @@ const HOLDS = { keyspace: UPTIME_ROW.keyspace, key: RETENTION_HOLD_PREFIX };
 /** The holds that one heartbeat deletes. Further ones wait for the next. */
 const DELETIONS_MAX = 50;
 
+/** The handle of {@link startHoldReaper}. */
 export interface HoldReaper {
   close(): void;
 }

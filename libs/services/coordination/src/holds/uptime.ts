@@ -10,6 +10,7 @@ import type { Place } from '../rows/keys.ts';
  */
 export type Uptime = readonly (readonly [startMs: number, endMs: number])[];
 
+/** The system record that stores the {@link Uptime}. */
 export const UPTIME_ROW: Place<KeyspaceId> = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: 'uptime' };
 
 /** The interval between two heartbeats, in milliseconds. */
@@ -18,6 +19,7 @@ export const HEARTBEAT_MS = 5000;
 export const HEARTBEAT_GAP_MS: number = 3 * HEARTBEAT_MS;
 const PERIODS_MAX = 100;
 
+/** Extends the last period to `nowMs`, or begins a new one after a stop. */
 export function addHeartbeat(uptime: Uptime, nowMs: number): Uptime {
   const last = uptime.at(-1);
   if (last === undefined || nowMs - last[1] > HEARTBEAT_GAP_MS)
@@ -33,6 +35,7 @@ export function uptimeSince(uptime: Uptime, sinceMs: number, nowMs: number): num
   );
 }
 
+/** Reads the recorded uptime, which is empty before the first heartbeat. */
 export async function readUptime(call: Call): Promise<Uptime> {
   return (await call.read<Uptime, KeyspaceId>(UPTIME_ROW))?.value ?? [];
 }

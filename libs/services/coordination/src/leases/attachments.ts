@@ -19,6 +19,7 @@ import { ATTACHMENTS, type Attachments, toRow } from './lease-rows.ts';
 /** The entries of a lease are spread over so many rows, because an attachment rewrites a whole row. */
 export const SHARDS = 32;
 
+/** The entries in one row, as the names of members, so that a merge patch can add one. */
 export type Shard = Readonly<Record<string, true>>;
 
 /** The attachments of a lease at one revision. */
@@ -28,14 +29,17 @@ export interface AllAttachments {
   readonly entries: readonly string[];
 }
 
+/** A key, or a request for a lock, that still has its lease. */
 export type Attached =
   | { readonly entry: string; readonly keyspace: string; readonly key: Uint8Array; readonly lock?: undefined }
   | { readonly entry: string; readonly keyspace: string; readonly lock: Place; readonly token: number };
 
+/** The entry for an attached key. */
 export function keyEntry(keyspace: string, key: Uint8Array): string {
   return `${keyspace}:${toHex(key)}`;
 }
 
+/** The entry for a request for a lock. @param owner the name of the user's keyspace */
 export function lockEntry({ keyspace, key }: Place, requestId: string, owner: string): string {
   return `${keyEntry(keyspace, utf8(key))}:${requestId}:${owner}`;
 }
@@ -64,7 +68,7 @@ export function toShards(
   );
 }
 
-/** Undefined if the lease has ended. */
+/** Reads the head and all entries of a lease; undefined if it has ended. */
 export async function readAttachments(lease: number, call: Call): Promise<AllAttachments | undefined> {
   const { rows } = await call.scan(toRow(ATTACHMENTS, lease));
   if (rows.length === 0) return undefined;

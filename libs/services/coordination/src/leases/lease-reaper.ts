@@ -23,6 +23,7 @@ const PAGE_ROWS = 1000;
 const START = utf8(ALL_RECORDS.key);
 const END = utf8(endOfPrefix(ALL_RECORDS.key));
 
+/** The handle of {@link startLeaseReaper}. */
 export interface LeaseReaper {
   close(): void;
 }

@@ -32,9 +32,12 @@ const inLeases = (key: string): Place => ({ keyspace: LEASES_KEYSPACE, key });
 export const ALL_RECORDS: Place = inLeases('r');
 /** The prefixes of the two rows of a lease that was granted by itself. Its id is the revision of the grant. */
 export const RECORDS: Place = inLeases('r/');
+/** The prefix of the {@link Attachments} of all leases. */
 export const ATTACHMENTS: Place = inLeases('a/');
+/** The prefix of each {@link EndedRecord}. It lies within {@link ALL_RECORDS}, so that reapers see them. */
 export const ENDED_RECORDS: Place = inLeases('r!');
 
+/** The row that the transaction with this revision has appended under a prefix. */
 export function toRow({ keyspace, key }: Place, revision: number): Place {
   return { keyspace, key: atRevision(key, revision) };
 }
@@ -56,6 +59,7 @@ export function readRecordKey(key: string): {
   return { id, hasEnded: false, lock: { keyspace: prefix.slice(2, colon), key: prefix.slice(colon + 1) } };
 }
 
+/** The error for a lease that has ended, or has never existed. */
 export function leaseNotFound(): HoldfastError {
   return new HoldfastError('HF_LEASE_NOT_FOUND');
 }

@@ -52,7 +52,7 @@ export function checkTtl(ttlMs: number): void {
 /** The requests for leases. `LeaseReaper` ends those that are not renewed. */
 export class Leases {
   readonly #directory: Directory;
-  /** By lease. Many writes reach its limit at the same time, and one of them reads all its keys. */
+  /** The prunings in progress, by lease. Many writes reach its limit at the same time, and one of them reads all its keys. */
   readonly #pruning = new Map<number, Promise<boolean>>();
 
   constructor(directory: Directory) {

@@ -13,6 +13,7 @@ export interface LockRequest {
   readonly value: string | undefined;
 }
 
+/** A stored request, with its fencing token. */
 export interface QueuedRequest extends LockRequest {
   readonly token: number;
 }

@@ -9,6 +9,7 @@ import { LockQueue, type LockRequest, type QueuedRequest } from './lock-queue.ts
 /** A watch stays open for so long after its last waiter, in milliseconds, because a contended lock soon has another one. */
 const LINGER_MS = 1000;
 
+/** Reads all requests for a lock at one revision. */
 export async function readLockQueue(call: Call, lock: Place): Promise<LockQueue> {
   const { rows, revision } = await call.scan<LockRequest>(lock);
   return new LockQueue(

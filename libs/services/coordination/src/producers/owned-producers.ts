@@ -26,7 +26,11 @@ export class OwnedProducers {
     this.#keyspaces = keyspaces;
   }
 
-  /** Those of a deleted keyspace are listed for another moment. @param owner the id of a principal; default: all */
+  /**
+   * Lists the producers that have an owner. Those of a deleted keyspace are listed for another moment.
+   *
+   * @param owner the id of a principal; default: all
+   */
   async list(owner?: string): Promise<readonly OwnedProducer[]> {
     const call = new Call(this.#transport, {});
     if (!(await this.#keyspaces.isActive(OWNER_INDEX.keyspace, call.remaining))) return [];

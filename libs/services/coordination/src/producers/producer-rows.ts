@@ -17,6 +17,7 @@ export interface ProducerKind {
   readonly noun?: string;
 }
 
+/** Identifies a producer within the cluster. */
 export interface ProducerId {
   /** The name of the internal keyspace with its rows. */
   readonly companion: string;
@@ -24,7 +25,7 @@ export interface ProducerId {
   readonly name: string;
 }
 
-/** Only requests write this row. */
+/** The definition of a producer. Only requests write this row. */
 export interface DefinitionRow<Definition> {
   /** The name of the keyspace that has the companion. */
   readonly keyspace: string;
@@ -33,26 +34,27 @@ export interface DefinitionRow<Definition> {
   readonly owner?: Owner | undefined;
 }
 
-/** Every transaction that writes this row checks its revision. */
+/** The progress of a producer. Every transaction that writes this row checks its revision. */
 export interface ProgressRow<Checkpoint> {
   readonly checkpoint: Checkpoint;
   /** Why it has stopped. It does not run again until a request gives it a new checkpoint. */
   readonly failure?: string | undefined;
 }
 
+/** Both rows of a producer, with their revisions. */
 export interface ProducerRecord<Definition, Checkpoint>
   extends DefinitionRow<Definition>, ProgressRow<Checkpoint> {
   readonly name: string;
-  /** Of the last change of the definition. */
+  /** The revision of the last change of the definition. */
   readonly revision: number;
-  /** Of the last change of the checkpoint or the failure. */
+  /** The revision of the last change of the checkpoint or the failure. */
   readonly progressRevision: number;
 }
 
 /** A record, or its absence, at one revision. */
 export interface ProducerReading<Definition, Checkpoint> {
   readonly record: ProducerRecord<Definition, Checkpoint> | undefined;
-  /** Of the read. */
+  /** The revision of the read. */
   readonly revision: number;
   /** The time of that revision, in milliseconds since 1970. */
   readonly nowMs: number;
@@ -61,6 +63,7 @@ export interface ProducerReading<Definition, Checkpoint> {
 /** The prefix of the entries of the registry. Each is written with its definition, and has its owner or `null`. */
 export const REGISTRY: Place = { keyspace: PRODUCERS_KEYSPACE, key: 'p' };
 
+/** The row of a producer in the registry. */
 export function toEntry({ companion, kind, name }: ProducerId): Place {
   return { ...REGISTRY, key: `${REGISTRY.key}${companion}/${kind}/${name}` };
 }
@@ -76,6 +79,7 @@ export function toKindRows({ companion, kind }: Omit<ProducerId, 'name'>): Place
   return { keyspace: companion, key: `p${kind}/` };
 }
 
+/** The two rows of a producer in its companion, and their common prefix. */
 export function toRows(id: ProducerId): Record<'both' | 'definition' | 'progress', Place> {
   const { keyspace, key } = toKindRows(id);
   const row = (rest: string): Place => ({ keyspace, key: `${key}${id.name}\0${rest}` });
@@ -92,15 +96,17 @@ export interface OwnedProducer extends ProducerId {
 /** The prefix of the index of the registry by owner. */
 export const OWNER_INDEX: Place = { keyspace: PRODUCERS_KEYSPACE, key: 'o' };
 
-/** The id of a principal can be long, and have any characters. */
+/** The prefix of the entries of one owner. Its id is hashed, because it can be long and have any characters. */
 export function toOwnerPrefix(owner: string): Place {
   return { ...OWNER_INDEX, key: OWNER_INDEX.key + hashName(owner) };
 }
 
+/** The row of a producer in the index by owner. */
 export function toOwnerEntry(id: ProducerId, owner: Owner): Place {
   return { ...OWNER_INDEX, key: toOwnerPrefix(owner.id).key + toEntry(id).key };
 }
 
+/** Reads both rows of a producer at one revision. */
 export async function readProducer<Definition, Checkpoint>(
   id: ProducerId,
   call: Call,
@@ -109,6 +115,7 @@ export async function readProducer<Definition, Checkpoint>(
   return { record: rows.length === 0 ? undefined : toRecord(id.name, rows[0], rows[1]), revision, nowMs };
 }
 
+/** Joins the two rows of a producer. */
 export function toRecord<Definition, Checkpoint>(
   name: string,
   definition: { readonly value: object; readonly revision: number },
@@ -123,6 +130,7 @@ export function toRecord<Definition, Checkpoint>(
   };
 }
 
+/** The part of an owner that responses and the audit log show. */
 export function toOwnerInfo(owner: Owner | undefined): OwnerInfo | undefined {
   return owner && { id: owner.id, tenant: owner.tenant };
 }

@@ -1,3 +1,4 @@
+import { assert } from '@holdfast/io';
 import type { AbortSignalLike, NewMessage, Transport } from '@holdfast/transport';
 import { checkInteger, MESSAGES_MAX } from '../limits.ts';
 import { checkMessage, type Origin } from '../queues/message.ts';
@@ -30,6 +31,7 @@ export interface ProducerSource<Definition = never, Checkpoint = never> {
 /** The definition or the checkpoint is no longer the one that a run has read. */
 export class Superseded extends Error {}
 
+/** The messages that a producer commits together with one checkpoint. */
 export interface Batch {
   /** The name of a queue in the keyspace of the producer. */
   readonly queue: string;
@@ -37,6 +39,7 @@ export interface Batch {
   readonly messages: readonly (NewMessage & { readonly origin?: Origin })[];
 }
 
+/** What a runner provides to one run. */
 export interface RunContext {
   readonly transport: Transport;
   readonly queues: Pick<Queues, 'committed'>;
@@ -46,7 +49,7 @@ export interface RunContext {
 /** One call of a source for one producer. */
 export class ProducerRun<Definition, Checkpoint> {
   readonly id: ProducerId;
-  /** As it was when the run began. */
+  /** The producer as it was when the run began. */
   readonly record: ProducerRecord<Definition, Checkpoint>;
   /** The time of the cluster when the run began, in milliseconds since 1970. */
   readonly nowMs: number;
@@ -115,6 +118,7 @@ export class ProducerRun<Definition, Checkpoint> {
       writer.enqueue(message, index, checkMessage(message), message.origin);
     const { succeeded, revision } = await this.call().commit(writer.finish());
     if (!succeeded) throw new Superseded();
+    assert(revision > this.#progressRevision, 'the commits of a run do not overlap');
     [this.#checkpoint, this.#progressRevision] = [progress.checkpoint, revision];
     this.#queues.committed(keys, writer);
     return revision;

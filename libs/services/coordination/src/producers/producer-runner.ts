@@ -32,20 +32,21 @@ const CLOCK_CHECK_MS = 1000;
 /** The producers of one kind, as one runner sees them. */
 export interface ProducerStatus {
   readonly kind: string;
-  /** All that have not failed. */
+  /** The number of producers that have not failed. */
   readonly running: number;
   readonly failed: number;
   /** The longest time for which one has been due without success, or that its source reports, in milliseconds. */
   readonly lagMs: number;
 }
 
+/** The dependencies of a {@link ProducerRunner}. */
 export interface RunnerParts {
   readonly transport: Transport;
   readonly keyspaces: Pick<InternalKeyspaces, 'isActive'>;
   readonly queues: Pick<Queues, 'committed'>;
   readonly random: Random;
   readonly sources: readonly ProducerSource[];
-  /** The runner continues by itself. */
+  /** Reports an error. The runner continues by itself. */
   readonly failed: ((error: Error, producer?: ProducerId) => void) | undefined;
 }
 
@@ -71,7 +72,7 @@ interface Task {
 export class ProducerRunner {
   readonly #parts: RunnerParts;
   readonly #tasks = new Map<string, Task>();
-  /** The tasks that wait for their turn, in the order of their arrival. */
+  /** The tasks that wait for a free slot, in the order of their arrival. */
   readonly #due = new Set<Task>();
   #starting = 0;
   #watch: RegistryWatch;
@@ -191,17 +192,17 @@ export class ProducerRunner {
   async #start(task: Task): Promise<void> {
     const { transport, random, failed } = this.#parts;
     const abort = new Abort();
-    let hasTurn = true;
-    const endTurn = (): void => {
-      if (hasTurn) this.#starting--;
-      hasTurn = false;
+    let hasSlot = true;
+    const releaseSlot = (): void => {
+      if (hasSlot) this.#starting--;
+      hasSlot = false;
       this.#startDue();
     };
     this.#starting++;
     task.abort = abort;
     let delayMs: number;
     try {
-      delayMs = await this.#run(task, abort, endTurn);
+      delayMs = await this.#run(task, abort, releaseSlot);
       [task.dueMs, task.errors] = [transport.clock.wallMs() + delayMs, 0];
     } catch (error) {
       // A continuous source that has made progress has not been failing since its start.
@@ -213,11 +214,11 @@ export class ProducerRunner {
     abort.abort();
     [task.abort, task.run] = [undefined, undefined];
     if (!task.isDropped) this.#sleep(task, delayMs);
-    endTurn();
+    releaseSlot();
   }
 
   /** @returns the milliseconds until the next run */
-  async #run(task: Task, signal: Abort, endTurn: () => void): Promise<number> {
+  async #run(task: Task, signal: Abort, releaseSlot: () => void): Promise<number> {
     const { transport, queues, keyspaces } = this.#parts;
     const { id, source } = task;
     const call = new Call(transport, { signal });
@@ -239,7 +240,7 @@ export class ProducerRunner {
     task.hasFailed = reading.record.failure !== undefined;
     if (task.hasFailed || task.isDropped) return Number.POSITIVE_INFINITY;
     task.run = new ProducerRun(id, reading.record, reading.nowMs, { transport, queues, signal });
-    if (source.isContinuous) endTurn();
+    if (source.isContinuous) releaseSlot();
     return source.run(task.run);
   }
 }

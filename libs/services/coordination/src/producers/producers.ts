@@ -23,7 +23,7 @@ import {
   toRows,
 } from './producer-rows.ts';
 
-/** Above the last character of every name. */
+/** A suffix that is above the last character of every name. */
 const AFTER_NAMES = '\u{10ffff}'.repeat(64);
 
 /** Makes the step that adds an event to the audit log, in the name of the current caller. */
@@ -47,12 +47,13 @@ export interface ProducerChange<Definition, Checkpoint> {
    * runner that advances it.
    */
   readonly checkpoint?: Checkpoint | undefined;
-  /** Of the action in the audit log. Default: `set`. */
+  /** The verb of the action in the audit log. Default: `set`. */
   readonly verb?: string;
 }
 
+/** One page of the producers of one kind in a keyspace. */
 export interface ProducerPage<Definition, Checkpoint> {
-  /** In the order of the UTF-8 bytes of their names. */
+  /** The producers, in the order of the UTF-8 bytes of their names. */
   readonly records: readonly ProducerRecord<Definition, Checkpoint>[];
   /** The `after` of the next page; undefined on the last one. */
   readonly next: string | undefined;
@@ -128,7 +129,7 @@ export class Producers<Definition, Checkpoint> {
   }
 
   /**
-   * After it has returned, the producer enqueues nothing more. Its messages stay in their queues.
+   * Deletes a producer. After it has returned, the producer enqueues nothing more. Its messages stay in their queues.
    *
    * @param prepare adds further checks and steps, and is called again after a conflict
    * @returns whether it existed

@@ -17,6 +17,7 @@ const PAGE_ROWS = 1000;
 const END = `${REGISTRY.key}\u0080`;
 const SYSTEM = SYSTEM_KEYSPACE_ID as KeyspaceId;
 
+/** Receives the events of a {@link RegistryWatch}. */
 export interface RegistrySink {
   /** A producer exists, or has changed. An entry that has just been deleted can be reported too. */
   written(key: string, revision: number): void;

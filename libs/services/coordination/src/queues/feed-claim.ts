@@ -17,7 +17,11 @@ export function refuseFeedQueue(draft: Draft, keys: QueueKeys): void {
   draft.check(keys.in('claim'), false, () => new HoldfastError('HF_FORBIDDEN', { detail }));
 }
 
-/** For a new feed. @throws HoldfastError `HF_CONFLICT` if the queue can have messages that are not events */
+/**
+ * Adds the claim of a new feed to a transaction.
+ *
+ * @throws HoldfastError `HF_CONFLICT` if the queue can have messages that are not events
+ */
 export async function claimQueue(draft: Draft, keys: QueueKeys, prefix: string, call: Call): Promise<void> {
   const [enqueued, finished] = await Promise.all(
     (['enqueued', 'finished'] as const).map((name) => call.read<number>(keys.counter(name))),
@@ -35,7 +39,7 @@ export async function claimQueue(draft: Draft, keys: QueueKeys, prefix: string, 
   throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
 }
 
-/** For the deletion of a feed. */
+/** Adds the removal of a deleted feed's claim to a transaction. */
 export async function releaseQueue(draft: Draft, keys: QueueKeys, prefix: string, call: Call): Promise<void> {
   const [claim, enqueued] = await Promise.all([
     call.read<Claim>(keys.in('claim')),

@@ -16,7 +16,7 @@ export interface QueueChange {
   /** Its messages, and the size of their bodies in bytes. */
   readonly messages: number;
   readonly bytes: number;
-  /** Of an acknowledgement. */
+  /** The receipt of an acknowledgement. */
   readonly receipt?: string | undefined;
   /**
    * @param index that of its first message
@@ -36,7 +36,7 @@ export class GroupCommit {
   readonly #keys: QueueKeys;
   readonly #committed: (writer: QueueWriter) => void;
   readonly #idle: () => void;
-  /** In the order of their arrival. */
+  /** The changes that have not been sent, in the order of their arrival. */
   #pending: Pending[] = [];
   #commits = 0;
 

@@ -1,4 +1,5 @@
 /** The work that makes messages ready. Receivers do it before they look for messages, so a queue needs no process of its own. */
+import { assert } from '@holdfast/io';
 import { TRANSACTION_STEPS_MAX, wallMsOfRevision } from '@holdfast/wire';
 import type { Call, Row, Rows } from '../rows/call.ts';
 import { Draft } from '../rows/draft.ts';
@@ -16,9 +17,9 @@ import { QueueWriter } from './queue-writer.ts';
 
 /** Inbox entries or timers in one transaction. A row of the inbox can add as many again. */
 const BATCH_MAX = 100;
-/** Leaves room for the last entry and for the shared rows. */
+/** The maximum number of steps of a batch, which leaves room for the last entry and for the shared rows. */
 const STEPS_MAX = TRANSACTION_STEPS_MAX - 30;
-/** Their bodies, in characters. The last row can exceed it. */
+/** The limit for the bodies of a batch, in characters. The last row can exceed it. */
 const BATCH_CHARS = 128 * 1024;
 
 /**
@@ -44,6 +45,7 @@ export async function drainInbox(keys: QueueKeys, call: Call): Promise<boolean> 
     entries.push(...row.value.map((entry) => (typeof entry === 'string' ? entry : toMessage(entry, row))));
   }
   const admitted = await admission.admit(entries.slice(0, 2 * BATCH_MAX));
+  assert(admitted > 0, 'each batch shortens the inbox');
   // The rest takes the place of the rows, so it stays before all later ones. A long one is divided, so that it is rewritten once.
   const { keyspace, key } = rows[taken - 1];
   for (let at = admitted, part = 0; at < entries.length; at += 2 * BATCH_MAX, part++)

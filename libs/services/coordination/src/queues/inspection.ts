@@ -28,19 +28,20 @@ interface ListedRows {
   readonly readTo: string | undefined;
 }
 
-/** @returns a revision after the work */
-async function keepHouse(keys: QueueKeys, call: Call): Promise<number> {
-  for (let round = 0; round < HOUSEKEEPING_MAX; round++)
+/** Ends due visibility timeouts and drains the inbox, with bounded work. @returns a revision after the work */
+async function runHousekeeping(keys: QueueKeys, call: Call): Promise<number> {
+  for (let batch = 0; batch < HOUSEKEEPING_MAX; batch++)
     if ((await fireTimers(keys, call)) && (await drainInbox(keys, call))) break;
   return (await call.scan(keys.in('inbox'), { rowsMax: 1, keysOnly: true })).revision;
 }
 
 /**
- * All figures are of one revision. Counters have all of them but the division into ready and delayed messages, which changes with the
- * time. The work is constant if either of the two is small. Otherwise the nodes count the delayed ones, within the deadline.
+ * Counts the messages of a queue. All figures are of one revision. Counters have all of them but the division into ready and
+ * delayed messages, which changes with the time. The work is constant if either of the two is small. Otherwise the nodes count
+ * the delayed ones, within the deadline.
  */
 export async function readStats(keys: QueueKeys, call: Call): Promise<QueueStats> {
-  const revision = await keepHouse(keys, call);
+  const revision = await runHousekeeping(keys, call);
   const nowMs = wallMsOfRevision(revision);
   const [enqueued, finished, inFlight, dead, blocked] = await Promise.all(
     COUNTERS.map(async (name) => (await call.read<number>(keys.counter(name), revision))?.value ?? 0),
@@ -94,7 +95,12 @@ async function countFewReady(
   return count;
 }
 
-/** @param cursor from the previous page @throws HoldfastError `HF_BAD_REQUEST` for an invalid one */
+/**
+ * Lists the messages in one state.
+ *
+ * @param cursor from the previous page
+ * @throws HoldfastError `HF_BAD_REQUEST` for an invalid one
+ */
 export async function listMessages(
   keys: QueueKeys,
   state: MessageState,
@@ -103,7 +109,7 @@ export async function listMessages(
   call: Call,
 ): Promise<MessagePage> {
   const after = cursor === undefined ? undefined : readCursor(keys, state, cursor);
-  const revision = await keepHouse(keys, call);
+  const revision = await runHousekeeping(keys, call);
   const { found, readTo } = await READERS[state](keys, call, {
     after,
     rowsMax: limit + 1,

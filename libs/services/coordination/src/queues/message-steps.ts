@@ -1,4 +1,5 @@
 /** Cancelling and rescheduling as steps of a transaction of the application. */
+import { assert } from '@holdfast/io';
 import { type MessageStep, type Named, QUEUE_END } from '@holdfast/transport';
 import { badRequest, HoldfastError } from '@holdfast/wire';
 import { checkInteger, DELAY_MS_MAX } from '../limits.ts';
@@ -10,7 +11,7 @@ import type { QueueKeys } from './queue-keys.ts';
 import type { QueueWriter } from './queue-writer.ts';
 import { changeWaiting, findMessage } from './removal.ts';
 
-/** Without a delay, it cancels the message. */
+/** A step that reschedules a message. Without a delay, it cancels the message. */
 export interface ChangeStep extends MessageStep {
   readonly delayMs?: number | undefined;
   readonly keys: QueueKeys;
@@ -29,6 +30,7 @@ export async function addMessageSteps(
   findWriter: (keys: QueueKeys) => QueueWriter,
   bind: (queue: Named) => Call,
 ): Promise<void> {
+  assert(draft.checks.length === 0, 'the checks of these steps are the first of their transaction');
   for (const { delayMs = 0 } of steps) checkInteger('the delay', delayMs, 0, DELAY_MS_MAX);
   const ids = steps.map(({ id }) => parseMessageId(id));
   const named = new Set(steps.map(({ keys, id }) => keys.id + id));

@@ -84,11 +84,12 @@ export function checkMessage(message: NewMessage): number {
   return checkJson('the body', body, MESSAGE_BYTES_MAX);
 }
 
+/** The public id of a message, such as `1234-0`. */
 export function formatMessageId({ revision, index }: MessageId): string {
   return `${revision}-${index}`;
 }
 
-/** @throws HoldfastError `HF_BAD_REQUEST` */
+/** The inverse of {@link formatMessageId}. @throws HoldfastError `HF_BAD_REQUEST` */
 export function parseMessageId(text: string): MessageId {
   const match = /^([1-9]\d{0,15})-(0|[1-9]\d{0,2})$/.exec(text);
   if (match === null || !Number.isSafeInteger(Number(match[1])))
@@ -96,13 +97,14 @@ export function parseMessageId(text: string): MessageId {
   return { revision: Number(match[1]), index: Number(match[2]) };
 }
 
+/** The text of a {@link Receipt}. @param nonce sixteen random hexadecimal digits */
 export function formatReceipt(message: Message, nonce: string, dueMs: number): string {
   const group = message.group === undefined ? '' : `.${hashName(message.group)}`;
   const overflow = message.overflow === undefined ? '' : `.${message.overflow}`;
   return `${formatMessageId(message)}.${nonce}.${dueMs}${group}${overflow}`;
 }
 
-/** @throws HoldfastError `HF_BAD_REQUEST` */
+/** The inverse of {@link formatReceipt}. @throws HoldfastError `HF_BAD_REQUEST` */
 export function parseReceipt(text: string): Receipt {
   const match =
     /^\d{1,16}-\d{1,3}\.[\da-f]{16}\.(\d{1,14})(?:\.([\da-f]{32}))?(?:\.([\da-f]{16}[0-3][\da-f]{5}))?$/.exec(
@@ -112,10 +114,12 @@ export function parseReceipt(text: string): Receipt {
   return { text, dueMs: Number(match[1]), group: match[2], overflow: match[3] };
 }
 
+/** The error for a delivery that was acknowledged, or whose message has returned to the queue. */
 export function receiptStale(): HoldfastError {
   return new HoldfastError('HF_RECEIPT_STALE');
 }
 
+/** Whether a message may be delivered again, instead of becoming a dead letter. */
 export function hasAttemptsLeft({ attempts = 0, maxAttempts = ATTEMPTS_DEFAULT }: Message): boolean {
   return attempts < maxAttempts;
 }
@@ -141,7 +145,7 @@ export function checkSource({ source }: Pick<Message, 'source'>, { mayReadPrefix
   throw new HoldfastError('HF_FORBIDDEN', { detail });
 }
 
-/** @throws HoldfastError as {@link checkSource} */
+/** The public form of a stored message. @throws HoldfastError as {@link checkSource} */
 export function toMessageInfo(message: Message, options: RequestOptions): MessageInfo {
   checkSource(message, options);
   const { body, priority = 0, group, attempts = 0, maxAttempts = ATTEMPTS_DEFAULT, error } = message;

@@ -10,7 +10,12 @@ import type { QueueKeys } from './queue-keys.ts';
 
 const NONCE_DIGITS = 16;
 
-/** @param nonce sixteen random hexadecimal digits @param bytes the size of the body, below 16 MiB */
+/**
+ * The id of the overflow rows of a body.
+ *
+ * @param nonce sixteen random hexadecimal digits
+ * @param bytes the size of the body, below 16 MiB
+ */
 export function formatOverflow(nonce: string, bytes: number): string {
   return nonce + toSortable(bytes, 6);
 }
@@ -26,7 +31,7 @@ export function listOverflowRows(keys: QueueKeys, overflow: string): readonly Pl
   return Array.from({ length }, (_, part) => keys.in('overflow', `${overflow}/${part}`));
 }
 
-/** Undefined if the message has been finished. */
+/** Reads the whole body; undefined if the message has been finished. */
 export async function readOverflow(
   keys: QueueKeys,
   overflow: string,

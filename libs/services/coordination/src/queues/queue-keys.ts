@@ -37,7 +37,9 @@ export const Lane = {
   overflow: 'v',
 } as const;
 
+/** The counters of a queue. `enqueued` and `finished` only grow; the others are current amounts. */
 export type Counter = 'enqueued' | 'finished' | 'inFlight' | 'dead' | 'blocked' | 'overflowBytes';
+/** All counters, in the order in which the statistics read them. */
 export const COUNTERS: readonly Counter[] = [
   'enqueued',
   'finished',
@@ -47,7 +49,10 @@ export const COUNTERS: readonly Counter[] = [
   'overflowBytes',
 ];
 
-/** It exists while one message of the group is ready, delayed or in flight. The others have numbers above `head`, up to `tail`. */
+/**
+ * The state of a message group. It exists while one message of the group is ready, delayed or in flight. The others have
+ * numbers above `head`, up to `tail`.
+ */
 export interface Group {
   readonly head: number;
   readonly tail: number;
@@ -66,7 +71,9 @@ export interface Parked {
 export type InboxEntry = UncommittedMessage | string;
 
 const TIME_DIGITS = 12;
+/** The hexadecimal digits of a message's number within its group, in keys. */
 export const SEQUENCE_DIGITS = 12;
+/** The hexadecimal digits of a message's position within its transaction, in keys. */
 export const INDEX_DIGITS = 3;
 
 /** The keys of one queue. */
@@ -79,7 +86,7 @@ export class QueueKeys {
     this.prefix = `q${name}\0`;
   }
 
-  /** Unique among all queues. */
+  /** An identifier that is unique among all queues. */
   get id(): string {
     return `${this.keyspace} ${this.prefix}`;
   }
@@ -151,6 +158,7 @@ function toSortableId({ revision, index }: MessageId): string {
   return atRevision('', revision) + toSortable(index, INDEX_DIGITS);
 }
 
+/** Completes a message that lacks its revision with that of its row. */
 export function toMessage(
   message: UncommittedMessage,
   { revision }: Pick<Row<unknown>, 'revision'>,

@@ -14,18 +14,19 @@ import { QueueWriter } from './queue-writer.ts';
 import { type DueRows, scanDue } from './ready-rows.ts';
 import { readOverflow, readOverflowBytes } from './overflow.ts';
 
-/** A row can have one message or a hundred, so a round reads few bytes at first, and more until about the second number. */
+/** A row can have one message or a hundred, so a poll reads few bytes at first, and more until about the second number. */
 const FIRST_SCAN_BYTES = 24 * 1024;
-const ROUND_BYTES = 384 * 1024;
+const POLL_BYTES = 384 * 1024;
 /** The watch stays open for so long after requests last had to wait, in milliseconds. */
 const LINGER_MS = 1000;
-/** A request whose wait is over ends after this many rounds without a message, even if the inbox still has a backlog. */
-const EMPTY_ROUNDS_MAX = 8;
-/** Rows that a round may pass over after conflicts with other processes. */
+/** A request whose wait is over ends after this many polls without a message, even if the inbox still has a backlog. */
+const EMPTY_POLLS_MAX = 8;
+/** Rows that a poll may pass over after conflicts with other processes. */
 const SKIP_MAX = 16;
 /** Longer delays do not fit into the timers of JavaScript, in milliseconds. */
 const TIMER_MS_MAX = 60 * 60 * 1000;
 
+/** The parameters of one receive, validated and with their defaults. */
 export interface Demand {
   readonly maxMessages: number;
   readonly waitMs: number;
@@ -35,12 +36,12 @@ export interface Demand {
 interface Waiter extends Demand {
   readonly tenant: number | undefined;
   readonly mayReadPrefix: RequestOptions['mayReadPrefix'];
-  /** By the monotonic clock. */
+  /** When the request arrived, by the monotonic clock. */
   readonly arrivedMs: number;
-  /** Its wait is over, so the next round that finds nothing ends it. */
+  /** Its wait is over, so the next poll that finds nothing ends it. */
   isLast: boolean;
-  /** The rounds without a message since then. */
-  emptyRounds: number;
+  /** The polls without a message since then. */
+  emptyPolls: number;
   /** Messages are being claimed for it. A cancellation then waits until they have been given back. */
   isClaiming: boolean;
   cancellation?: Error;
@@ -54,9 +55,9 @@ interface Claim extends Parked {
 }
 
 /**
- * Serves all receives of this process from one queue, in rounds: a round reads the first ready rows and claims messages for all
+ * Serves all receives of this process from one queue, together: one poll reads the first ready rows and claims messages for all
  * requests with one transaction. So requests of one process never conflict, and their cost is shared. While they wait, a watch
- * and the first timer start the next round.
+ * and the first timer start the next poll.
  */
 export class QueueReceiver {
   readonly #transport: Transport;
@@ -65,7 +66,7 @@ export class QueueReceiver {
   readonly #closed: () => void;
   readonly #waiters = new Set<Waiter>();
   #isRunning = false;
-  /** Something has happened since the current round began. */
+  /** Something has happened since the current poll began. */
   #isDirty = false;
   #isClosed = false;
   #conflicts = 0;
@@ -101,7 +102,7 @@ export class QueueReceiver {
         mayReadPrefix,
         arrivedMs: clock.monotonicMs(),
         isLast: demand.waitMs === 0,
-        emptyRounds: 0,
+        emptyPolls: 0,
         isClaiming: false,
         settle,
       };
@@ -123,7 +124,7 @@ export class QueueReceiver {
     });
   }
 
-  /** Starts a round, after the current one. Without requests, it only does the housekeeping. */
+  /** Starts a poll, after the current one. Without requests, it only does the housekeeping. */
   wake(): void {
     this.#isDirty = true;
     if (this.#isRunning || this.#isClosed) return;
@@ -144,7 +145,7 @@ export class QueueReceiver {
       this.#isDirty = false;
       const waiters = [...this.#waiters];
       try {
-        await this.#round(waiters);
+        await this.#poll(waiters);
       } catch (error) {
         // Housekeeping that has failed is done by the next receive.
         for (const waiter of waiters) waiter.settle(waiter.cancellation ?? asError(error));
@@ -156,7 +157,7 @@ export class QueueReceiver {
     else if (this.#watch === undefined) this.close(new Error('the queue has no receivers'));
   }
 
-  async #round(waiters: readonly Waiter[]): Promise<void> {
+  async #poll(waiters: readonly Waiter[]): Promise<void> {
     const keys = this.#keys;
     const beganMs = this.#transport.clock.monotonicMs();
     const call = new Call(this.#transport, { tenant: waiters[0]?.tenant });
@@ -185,13 +186,13 @@ export class QueueReceiver {
       this.#conflicts = succeeded ? 0 : this.#conflicts + 1;
       if (waiters.some((waiter) => this.#waiters.has(waiter))) isComplete = false;
     } else {
-      for (const waiter of last) waiter.emptyRounds++;
+      for (const waiter of last) waiter.emptyPolls++;
     }
-    for (const waiter of last) if (isComplete || waiter.emptyRounds >= EMPTY_ROUNDS_MAX) waiter.settle([]);
+    for (const waiter of last) if (isComplete || waiter.emptyPolls >= EMPTY_POLLS_MAX) waiter.settle([]);
     if (!isComplete) this.#isDirty = true;
   }
 
-  /** Reads rows until they have `wanted` messages, or all that fit into a round. */
+  /** Reads rows until they have `wanted` messages, or all that fit into a poll. */
   async #scanReady(wanted: number, skip: number, call: Call): Promise<DueRows> {
     for (let bytesMax = FIRST_SCAN_BYTES * (1 + skip); ; bytesMax *= 4) {
       const ready = await scanDue(this.#keys, call, {
@@ -203,7 +204,7 @@ export class QueueReceiver {
         ready.isComplete ||
         messages >= wanted ||
         Number.isFinite(ready.nextDueMs) ||
-        bytesMax >= ROUND_BYTES
+        bytesMax >= POLL_BYTES
       )
         return ready;
     }
@@ -240,7 +241,7 @@ export class QueueReceiver {
       for (let next; left > 0 && own.length < waiter.maxMessages && (next = peek()) !== undefined; left--) {
         const runsAlone = mustRunAlone(next);
         if (own.length > 0 && (runsAlone || own[0].runsAlone)) break;
-        if (overflowBytes > ROUND_BYTES || !permits(waiter, next, own.length === 0)) break;
+        if (overflowBytes > POLL_BYTES || !permits(waiter, next, own.length === 0)) break;
         overflowBytes += readOverflowBytes(next.overflow);
         segment.shift();
         writer.forgetPlace(next);
@@ -316,7 +317,7 @@ export class QueueReceiver {
     let isEstablished = false;
     const interval = { start: utf8(keys.in('inbox').key), end: utf8(endOfPrefix(keys.in('ready').key)) };
     const [{ tenant }] = this.#waiters;
-    // From now on, followed by another round: older changes would be searched among the versions of all finished messages.
+    // From now on, followed by another poll: older changes would be searched among the versions of all finished messages.
     this.#watch = this.#transport.watch(
       { keyspace: keys.keyspace, ...interval, after: 0, tenant },
       {

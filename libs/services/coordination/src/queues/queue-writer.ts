@@ -1,3 +1,4 @@
+import { assert } from '@holdfast/io';
 import type { NewMessage } from '@holdfast/transport';
 import { badRequest, HoldfastError, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { MESSAGE_BYTES_MAX } from '../limits.ts';
@@ -15,6 +16,7 @@ import {
 import type { Counter, InboxEntry, Parked, QueueKeys } from './queue-keys.ts';
 import { listOverflowRows, readOverflowBytes } from './overflow.ts';
 
+/** The default time for which a deduplication id is remembered, in milliseconds. */
 export const DEDUPLICATION_MS_DEFAULT: number = 5 * 60 * 1000;
 /** A receive rewrites the rest of the row that it takes a message from. This limits the bodies of that row, in characters. */
 export const SEGMENT_CHARS_MAX = 16 * 1024;
@@ -35,6 +37,7 @@ export class QueueWriter {
   /** Checks apply to the state before the transaction, so they would not notice a row that is named twice. */
   readonly #checked = new Set<string>();
   #bytes = 0;
+  #isFinished = false;
 
   constructor(draft: Draft, keys: QueueKeys) {
     this.draft = draft;
@@ -103,6 +106,10 @@ export class QueueWriter {
 
   /** @param messages one message, or several of one transaction and priority that have no `dueMs`, in their order */
   makeReady(messages: readonly Message[]): void {
+    assert(
+      messages.length === 1 || messages.every(({ dueMs }) => dueMs === undefined),
+      'a message with a due time has its own row',
+    );
     let segment: Message[] = [];
     let chars = 0;
     for (const [i, message] of messages.entries()) {
@@ -122,6 +129,7 @@ export class QueueWriter {
 
   /** Lets a message from the inbox wait for its group, or changes one that does. It must have a `dueMs`. */
   putMember(member: Place, message: Message): void {
+    assert(message.dueMs !== undefined, 'a member of a group has a due time');
     this.draft.put(member, message);
     this.#notePlace(message, member);
   }
@@ -182,6 +190,8 @@ export class QueueWriter {
 
   /** Adds the rows that several changes share. Call it once, after the last change. */
   finish(): Draft {
+    assert(!this.#isFinished, 'the counters of a queue change once in a transaction');
+    this.#isFinished = true;
     const fields = this.#bytes > 0 ? { needsQuota: true } : {};
     for (const [priority, messages] of this.#enqueued)
       this.draft.append(this.#keys.readyAt(priority), messages, fields);

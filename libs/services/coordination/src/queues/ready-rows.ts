@@ -4,8 +4,10 @@ import { endOfPrefix } from '../rows/keys.ts';
 import type { UncommittedMessage } from './message.ts';
 import type { QueueKeys } from './queue-keys.ts';
 
+/** The messages in one row of the ready lane, in the order of their delivery. */
 export type Segment = readonly UncommittedMessage[];
 
+/** The result of {@link scanDue}. */
 export interface DueRows extends Pick<Rows<Segment>, 'rows' | 'nowMs' | 'isComplete'> {
   /** When the first of the delayed rows that were passed is due, in milliseconds since 1970; infinite without one. */
   readonly nextDueMs: number;

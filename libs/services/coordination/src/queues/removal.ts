@@ -26,6 +26,7 @@ export interface Waiting {
   readonly nowMs: number;
 }
 
+/** Where a message is. Only a waiting one has a `row`, and can be changed. */
 export type Found =
   | Waiting
   | {

@@ -1,4 +1,4 @@
-import { copyBytes, decodeUtf8, type KeyspaceId, utf8 } from '@holdfast/io';
+import { assert, copyBytes, decodeUtf8, type KeyspaceId, utf8 } from '@holdfast/io';
 import {
   asIs,
   type CallOptions,
@@ -12,14 +12,16 @@ import type { RequestOptions, WriteOptions } from '../coordination.ts';
 import type { Draft } from './draft.ts';
 import { endOfPrefix, type NameOrId, type Place } from './keys.ts';
 
+/** An internal row, with its parsed JSON. */
 export interface Row<T, K extends NameOrId = string> extends Place<K> {
   readonly value: T;
   readonly revision: number;
 }
 
+/** The result of a scan, in the order of the keys. */
 export interface Rows<T, K extends NameOrId = string> {
   readonly rows: readonly Row<T, K>[];
-  /** Of the snapshot. */
+  /** The revision of the snapshot. */
   readonly revision: number;
   /** The time of that revision in milliseconds since 1970, which is the clock of queues and rate limits. */
   readonly nowMs: number;
@@ -27,20 +29,22 @@ export interface Rows<T, K extends NameOrId = string> {
   readonly isComplete: boolean;
 }
 
+/** The bounds of a scan. By default, it reads all rows with its prefix. */
 export interface ScanLimits {
   /** Only rows after this key. */
   readonly after?: string | undefined;
   /** Only rows before this key. Default: the end of the keys that continue the prefix with ASCII. */
   readonly before?: string | undefined;
   readonly rowsMax?: number | undefined;
-  /** Of the values. The last row can exceed it, and no further page is read for less than half of it. */
+  /** The total size of the values. The last row can exceed it, and no further page is read for less than half of it. */
   readonly bytesMax?: number | undefined;
-  /** Default: the current one. */
+  /** The revision of the snapshot. Default: the current one. */
   readonly revision?: number | undefined;
   /** The values of the rows are undefined. */
   readonly keysOnly?: boolean | undefined;
 }
 
+/** The result of a transaction. `succeeded` is false after a conflict. */
 export interface Commit extends TransactionAnswer {
   readonly succeeded: boolean;
   readonly revision: number;
@@ -159,6 +163,7 @@ export class Call {
   /** @throws HoldfastError the refusal of the check that has failed, if it has one */
   async commit(draft: Draft, { idempotencyKey, idempotencyScope }: WriteOptions = {}): Promise<Commit> {
     const { checks, success, failure } = draft;
+    assert(checks.length + success.length > 0, 'a transaction has a check or a step');
     const { keyspace, key } = checks[0] ?? success[0];
     const result = await this.execute({
       kind: OpKind.transaction,
@@ -175,7 +180,7 @@ export class Call {
   }
 }
 
-/** Only this library writes internal rows, so their shape is not checked. */
+/** Parses the JSON of a row. Only this library writes internal rows, so their shape is not checked. */
 export function parseValue<T>(bytes: Uint8Array): T {
   return JSON.parse(decodeUtf8(bytes) ?? '') as T;
 }

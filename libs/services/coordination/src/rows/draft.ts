@@ -92,6 +92,7 @@ export class Draft {
   }
 }
 
+/** The members of a step that writes a value as JSON. */
 export function toValue(value: unknown): Pick<RequestedStep, 'value' | 'contentType'> {
   return { value: utf8(JSON.stringify(value)), contentType: JSON_TYPE };
 }

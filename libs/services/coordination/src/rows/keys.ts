@@ -2,7 +2,7 @@
  * The keys in the internal keyspaces are text (docs/formats/coordination.md). A name ends with U+0000, which it cannot contain, so no
  * name is a prefix of another one. Everything after it is ASCII.
  */
-import { decodeUtf8, EMPTY_BYTES, type KeyspaceId, pureKernels, toHex, utf8 } from '@holdfast/io';
+import { assert, decodeUtf8, EMPTY_BYTES, type KeyspaceId, pureKernels, toHex, utf8 } from '@holdfast/io';
 import { keyWithRevision, REVISION_SUFFIX_BYTES } from '@holdfast/wire';
 
 /** The name of an internal keyspace, or the id of the system keyspace, which has no name. */
@@ -30,13 +30,17 @@ export function readName(key: Uint8Array): Uint8Array {
   return key.subarray(1, key.indexOf(0));
 }
 
-/** Above all keys that begin with `prefix`, if they continue with ASCII. */
+/** A key that is above all keys that begin with `prefix`, if they continue with ASCII. */
 export function endOfPrefix(prefix: string): string {
   return `${prefix}\u0080`;
 }
 
-/** With leading zeros, so that keys are in numeric order. */
+/** Formats a number in hexadecimal, with leading zeros, so that keys are in numeric order. */
 export function toSortable(value: number, digits: number): string {
+  assert(
+    Number.isInteger(value) && value >= 0 && value < 16 ** digits,
+    'a number in a key fits into its digits',
+  );
   return value.toString(16).padStart(digits, '0');
 }
 

@@ -2,6 +2,7 @@ import type { Cancel, Clock } from '@holdfast/io';
 import type { AbortSignalLike } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
 
+/** The error for an aborted request, with the reason of the signal as its cause. */
 export function cancelled(
   signal: AbortSignalLike | undefined,
   outcome: HoldfastError['outcome'],

@@ -100,7 +100,7 @@ export function readTiming(text: string, timeZone: string): Pick<Cron, 'next'> {
   return { next: (afterMs) => (Math.floor(afterMs / intervalMs) + 1) * intervalMs };
 }
 
-/** Undefined unless the expression is an interval. */
+/** The length of an interval such as `@every 90m`, in milliseconds; undefined for any other expression. */
 export function readIntervalMs(text: string): number | undefined {
   const match = /^@every ([1-9]\d{0,8})([smhd])$/.exec(text);
   return match === null ? undefined : Number(match[1]) * UNIT_MS[match[2]];

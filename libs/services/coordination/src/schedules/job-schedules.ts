@@ -55,7 +55,7 @@ export class JobSchedules {
     if (await this.#exists()) await this.#schedules().delete({ ...QUEUE, name }, this.#call());
   }
 
-  /** In the order of their names. */
+  /** All schedules of jobs, in the order of their names. */
   async list(): Promise<readonly ScheduleInfo[]> {
     const all: ScheduleInfo[] = [];
     if (!(await this.#exists())) return all;

@@ -1,15 +1,21 @@
+import { assert } from '@holdfast/io';
 import { MESSAGE_BYTES_MAX, MESSAGES_MAX } from '../limits.ts';
 import type { Cron } from './cron.ts';
 import type { ScheduleInfo } from './schedule-types.ts';
 
+/** The progress of a schedule, which is committed together with its messages. */
 export interface ScheduleCheckpoint extends Pick<ScheduleInfo, 'nextAtMs' | 'lastAtMs' | 'skipped'> {
   readonly paused?: boolean | undefined;
-  /** The transaction that enqueues it does not know its own revision, which is then that of the row with this checkpoint. */
+  /**
+   * The latest message of the schedule. The transaction that enqueues it does not know its own revision, which is then that of
+   * the row with this checkpoint.
+   */
   readonly lastMessage?:
     | { readonly queue: string; readonly index: number; readonly revision?: number }
     | undefined;
 }
 
+/** The definition of a schedule, as its row has it. */
 export type StoredSchedule = Omit<
   ScheduleInfo,
   keyof ScheduleCheckpoint | 'name' | 'failure' | 'owner' | 'overlap'
@@ -38,6 +44,7 @@ export function takeOccurrences(
   // A UTF-16 code unit has at most three bytes.
   const countMax =
     overlap === 'skip' ? 1 : Math.min(MESSAGES_MAX, Math.floor(MESSAGE_BYTES_MAX / (3 * body.length)));
+  assert(countMax >= 1, 'the body of a schedule fits into a transaction');
   const occurrences: number[] = [];
   for (; nextAtMs <= nowMs && occurrences.length < countMax; nextAtMs = cron.next(nextAtMs))
     occurrences.push(nextAtMs);

@@ -6,6 +6,7 @@ import { findMessage } from '../queues/removal.ts';
 import type { Call } from '../rows/call.ts';
 import type { ScheduleCheckpoint, StoredSchedule } from './occurrences.ts';
 
+/** Both rows of a schedule. */
 export type ScheduleRecord = ProducerRecord<StoredSchedule, ScheduleCheckpoint>;
 
 /** The checkpoint in a form that can be stored again, because it does not depend on the revision of its row. */
@@ -25,6 +26,7 @@ export async function isBlocked(record: ScheduleRecord, companion: string, call:
   return found !== undefined && found.state !== 'dead';
 }
 
+/** The message for one occurrence. @param scheduledAtMs in milliseconds since 1970 */
 export function createMessage(
   { name, definition }: ScheduleRecord,
   scheduledAtMs: number,

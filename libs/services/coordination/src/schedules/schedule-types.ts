@@ -4,9 +4,11 @@ import type {
   PutQueueScheduleBody,
 } from '@holdfast/transport/api';
 
+/** When a schedule enqueues which message. */
 export interface ScheduleDefinition extends PutQueueScheduleBody {}
 
-/** Times are milliseconds since 1970. */
+/** The definition of a schedule, and its progress. Times are milliseconds since 1970. */
 export interface ScheduleInfo extends GetQueueScheduleResult {}
 
+/** One page of the schedules of a keyspace. */
 export interface SchedulePage extends ListQueueSchedulesResult {}

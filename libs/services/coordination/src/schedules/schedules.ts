@@ -135,6 +135,7 @@ export class Schedules {
   }
 }
 
+/** The error for a request that needs an existing schedule. */
 export function scheduleNotFound({ name }: Named): HoldfastError {
   return new HoldfastError('HF_SCHEDULE_NOT_FOUND', {
     detail: `the keyspace has no schedule ${JSON.stringify(name)}`,

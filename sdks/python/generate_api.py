@@ -60,7 +60,9 @@ def find_schema(operation_id: str, *, of_request: bool = False) -> Schema:
 def flatten(member: Schema) -> Schema:
     """Makes nested objects dictionaries, and leaves limits and defaults to the gateway."""
     member = resolve(member)
-    flat: Schema = {key: member[key] for key in ("type", "enum", "const", "format", "description") if key in member}
+    flat: Schema = {
+        key: member[key] for key in ("type", "enum", "const", "format", "description") if key in member
+    }
     if "items" in member:
         flat["items"] = flatten(member["items"])
     if "anyOf" in member:

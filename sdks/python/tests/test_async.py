@@ -959,7 +959,10 @@ async def test_rejects_a_success_that_is_not_from_a_gateway(body: str) -> None:
 
 
 async def test_a_wait_for_an_index_does_not_take_a_successor_for_it() -> None:
-    index = '{"name": "i", "fields": [{"path": "%s", "order": "asc"}], "unique": false, "state": "%s"}'
+    index = (
+        '{"name": "i", "fields": [{"path": "%s", "order": "asc"}], "unique": false, "state": "%s", '
+        '"global": false, "rows": 0, "ranges": 1, "ranges_ready": 0}'
+    )
     with impostor(index % ("a", "ready"), first=index % ("a", "building")) as url:
         async with connect(url) as db:
             assert (await db.indexes.wait_until_ready("k", "i")).state == "ready"
@@ -994,7 +997,8 @@ async def test_does_not_read_a_large_number_as_infinity(db: AsyncClient, keys: K
         await read(keys, "huge")
     assert "'huge'" in str(caught.value)
     message = (
-        '{"id": "m", "body": [1e400], "attempts": 1, "max_attempts": 1, "receipt": "r", "valid_for_ms": 1}'
+        '{"id": "m", "body": [1e400], "attempts": 1, "max_attempts": 1, "receipt": "r", "valid_for_ms": 1, '
+        '"priority": 0, "enqueued_at_ms": 1}'
     )
     with impostor(f'{{"revision": 1, "rows": [{{"n": 1e400}}], "messages": [{message}]}}') as url:
         async with connect(url) as far:

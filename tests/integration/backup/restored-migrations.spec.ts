@@ -8,6 +8,8 @@ import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
 import { expect, it } from 'vitest';
 
 const INCONSISTENT = { code: 'HF_CONFLICT', retryable: false };
+/** A printed command that leaves the decision to the operator. */
+const UNDECIDED = 'holdfast migrate --keyspace history';
 const increment = (keyspace: string): string => `UPDATE ${keyspace} SET n = n + 1 WHERE TRUE;`;
 
 /** The keyspaces `a` and `b` with one counter each, and a backup of them. */
@@ -111,7 +113,7 @@ it.each([{ rollback: false, overwrite: true }, { part: { keyspace: 'a', prefix: 
   (options) =>
     World.test(async (world) => {
       await world.migrate({ '2.sql': increment('a'), '3.sql': 'CREATE INDEX n ON a (n)' });
-      expect(await world.restore('a', options)).toMatch(/--mark-applied 2$/);
+      expect(await world.restore('a', options)).toBe(UNDECIDED);
       await expect(world.migrate()).rejects.toMatchObject(INCONSISTENT);
       await world.migrate({}, { markApplied: [2] });
       expect([await world.migrate(), await world.counters()]).toEqual([0, [0, 0]]);
@@ -128,7 +130,7 @@ it(
     expect([await world.restore('a', { backup: after }), await world.migrate()]).toEqual(['', 0]);
     await world.restore('a', { backup: before });
     await world.migrate();
-    expect(await world.restore('a', { backup: after })).toContain('--mark-applied 2');
+    expect(await world.restore('a', { backup: after })).toBe(UNDECIDED);
     expect(await world.counters()).toEqual([1, 0]);
   }),
 );
@@ -160,7 +162,7 @@ it.each([
       if (restored === 'cluster') await restoreBackup(world.backups, { backup: before });
       else for (const keyspace of ['history', 'a']) await world.restore(keyspace, { backup: before });
       if (isMigrated) expect(await world.migrate(added)).toBe(1);
-      expect(await world.restore('a', { backup: after })).toContain('--mark-applied 1');
+      expect(await world.restore('a', { backup: after })).toBe(UNDECIDED);
       await expect(world.migrate(added, { markApplied: [1] })).rejects.toMatchObject(INCONSISTENT);
       await world.migrate({}, { markApplied: [1, 2] });
       expect(await world.counters()).toEqual([1, 0]);
@@ -184,7 +186,7 @@ it(
     );
     await world.backUp();
     await world.migrate();
-    expect(await world.restore('a')).toContain('--mark-applied 2');
+    expect(await world.restore('a')).toBe(UNDECIDED);
   }),
 );
 
@@ -232,6 +234,24 @@ it.each<[string, (world: World) => Promise<unknown>]>([
 );
 
 it(
+  'prints no decision that rests on restored or marked records',
+  FULL_SCALE_ONLY,
+  World.test(async (world, before) => {
+    await world.migrate({ '2.sql': increment('a') });
+    const after = await world.backUp();
+    await world.restore('a', { backup: before });
+    await world.migrate();
+    expect(await world.restore('history', { backup: after })).toMatch(/--mark-applied 2$/);
+    expect(await world.restore('history', { backup: before })).toBe(UNDECIDED);
+    await world.migrate({}, { markApplied: [2] });
+    expect(await world.restore('a', { backup: before })).toBe(UNDECIDED);
+    await expect(world.migrate()).rejects.toMatchObject(INCONSISTENT);
+    await world.migrate({}, { reapply: [2] });
+    expect(await world.counters()).toEqual([1, 0]);
+  }),
+);
+
+it(
   'does not continue at a restored checkpoint that the data has passed',
   FULL_SCALE_ONLY,
   World.test(async (world) => {
@@ -253,7 +273,7 @@ it(
       '2.sql': "INSERT INTO a (_key, n) SELECT 'of-' || _key, n FROM b",
       '3.sql': 'DROP KEYSPACE b',
     });
-    expect(await world.restore('a')).toMatch(/--mark-applied 2$/);
+    expect(await world.restore('a')).toBe(UNDECIDED);
     await world.restore('b', { rollback: false });
     expect(await world.states()).toMatch(/,inconsistent$/);
   }),

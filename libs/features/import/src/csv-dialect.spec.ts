@@ -47,6 +47,7 @@ describe.each([1, 1000])('CSV in chunks of %i bytes', (size) => {
       '!2 {"a":950,"b":1}',
       { types: new Map([['a', 'number']]) },
     ],
+    ['both separators', 'a;b\n1.234;1\n19,99;1\n5.5;1', '!2 !3 !4', { types: new Map([['a', 'number']]) }],
     ['ambiguous numbers', 'a;b;c\n0,5;1.234;1,234', '{"a":0.5,"b":"1.234","c":"1,234"}'],
     ['a given decimal comma', 'a,b,c\n"1,234",1.234,1.5', '{"a":1.234,"b":1234,"c":"1.5"}', { decimal: ',' }],
     ['a given decimal point', 'a;b\n1,5;1.234', '{"a":"1,5","b":1.234}', { decimal: '.' }],

@@ -70,7 +70,7 @@ export class SeparatorInference {
   #infer(position: number): '.' | DecimalSeparator {
     const { seen } = this.#columns[position];
     if (seen.has(',') && !this.#seen.has('.') && this.#delimiter !== ',') return ',';
-    if (seen.has('.') || !seen.has('either')) return '.';
+    if ((seen.has('.') && !seen.has(',')) || !seen.has('either')) return '.';
     return this.#isCommaDelimited && !this.#seen.has(',') ? '.' : 'unknown';
   }
 }

@@ -11,7 +11,7 @@ import { findReversal } from './reversal.ts';
 /** Most statements of one migration. Its record has a digest of each. */
 export const STATEMENTS_MAX = 1000;
 const FILE_NAME = /^(\d{1,15})(?:[_-].*|\.up)?\.sql$/;
-const COMMENT_LINE = /[\r\n][ \t]*(?:--|\/\*)/;
+const COMMENT = /--|\/\*/;
 const DIGEST_BYTES = 12;
 
 /** A directory of migrations. */
@@ -71,7 +71,7 @@ function parseFile(file: string, files: MigrationFiles): readonly Step[] {
         const text = source.slice(at, token.at).trimEnd();
         const action = parseAction(text, files);
         const step = { text, line, action, digest: digest(tokens, action) };
-        if (COMMENT_LINE.test(source.slice(previousEnd, at))) sections.push([]);
+        if (COMMENT.test(source.slice(previousEnd, at))) sections.push([]);
         sections.at(-1)!.push(step);
         previousEnd = token.at;
         if (steps.push(step) > STATEMENTS_MAX)

@@ -40,6 +40,7 @@ it.each([
   '-- ==== ROLLBACK ====',
   '/* undo */',
   '-- @DOWN',
+  '-- migrateDown',
   '-- Reverts the above',
   '-- Rolling back',
   '-- Migration 001: users (DOWN)',
@@ -107,7 +108,9 @@ it.each([
   expect(() => parse({ '1.sql': `${up};\n/* 戻す */ DROP KEYSPACE b; ${down}` })).toThrow('could undo');
   expect(parse({ '1.sql': `-- migrate:up\n${text}` })).toEqual([up, down]);
   expect(parse({ '1.up.sql': text })).toEqual([up, down]);
-  expect(parse({ '1.sql': `${up}; -- A remark\n${down}` })).toEqual([up, down]);
+  for (const inline of [`${up}; -- up\n${down}; -- down`, `${up}; /* down */ ${down}`])
+    expect(() => parse({ '1.sql': inline })).toThrow('could undo');
+  expect(parse({ '1.sql': `${up};\n${down}` })).toEqual([up, down]);
 });
 
 it('accepts comments between statements that cannot undo each other', () => {

@@ -12,7 +12,7 @@ const DOWN =
   /^(?:(?:migrate:\s*|\+\s*(?:goose|migrate)\s+)down\b|!downs$|create above \/ drop below|\/\/\s*@undo\b)/i;
 /** After a statement, a comment with one of these words may head a section that undoes it. */
 const DOWN_WORD =
-  /(?<![a-z])(?:down(?:s|grad\w*|migration)?|undo(?:es|ne|ing)?|rever[ts]\w*|roll(?:s|ed|ing)?\s?backs?|back(?:wards?|out)|teardown)(?![a-z])/i;
+  /(?<![a-z])(?:(?:migrate)?down(?:s|grad\w*|migration)?|undo(?:es|ne|ing)?|rever[ts]\w*|roll(?:s|ed|ing)?\s?backs?|back(?:wards?|out)|teardown)(?![a-z])/i;
 /** Directives that ask for what happens anyway. */
 const WITHOUT_EFFECT =
   /^(?:\+\s*(?:goose|migrate)\s+(?:statement(?:begin|end)|no transaction|envsub off)$|atlas:(?:nolint|txmode none))/i;
@@ -62,7 +62,7 @@ export function selectUpFiles(names: readonly string[]): readonly string[] {
 
 /** Whether the author has said which statements are to be applied, with the name of the file or with the directive of a known tool. */
 export function isDeclaredUp(file: string, source: string): boolean {
-  const markers = [...source.matchAll(PIECE)].map((piece) => toMarker(piece.at(1) ?? ''));
+  const markers = [...source.trimStart().matchAll(COMMENT_LINE)].map(([, text]) => toMarker(text));
   // A plain `Up` can be paired with any heading, so it counts only together with its `Down`.
   const plain = markers.find((marker) => UP.test(marker) && /^up/i.test(marker));
   return (

@@ -94,15 +94,20 @@ export async function inspectRecords(client: Client, keyspace: string): Promise<
   try {
     const rows = await readRows(client, keyspace);
     if (rows.length === 0) return [];
-    return (await toHistory(client, keyspace, rows)).assessments.map(
-      ({ record: { version, file, applied_at, effects }, impact }) => ({
+    const { assessments, undecided } = await toHistory(client, keyspace, rows);
+    return assessments.map(({ record: { version, file, applied_at, effects, accepted = 0 }, impact }) => {
+      const keyspaces = effects.map((one) => one.keyspace);
+      // A run that the records have lost can have repeated what they show as undone.
+      const isInDoubt =
+        impact !== 'intact' && keyspaces.some((name) => (undecided.get(name) ?? 0) > accepted);
+      return {
         version,
         file,
         isComplete: applied_at !== undefined,
-        impact,
-        keyspaces: effects.map((one) => one.keyspace),
-      }),
-    );
+        impact: isInDoubt ? 'mixed' : impact,
+        keyspaces,
+      };
+    });
   } catch (error) {
     // Applications can store anything under the prefix, which must not make a restore fail.
     if (error instanceof HoldfastError && error.retryable) throw error;

@@ -8,7 +8,7 @@ type Write = readonly [part: string, verb: 'add' | 'remove' | 'modify'];
 /**
  * Finds the first statement that could undo one in an earlier section.
  *
- * @param sections the statements of a file, divided at the comments that have their own lines
+ * @param sections the statements of a file, divided at the comments between them
  */
 export function findReversal(
   sections: readonly (readonly Step[])[],

@@ -54,8 +54,8 @@ function toAttention(
     [having('split'), 'Undone in only some statements:', 'The command repeats those.'],
     [
       having('mixed'),
-      'Possibly undone for only a part of the data:',
-      'Repair that part first, or use --reapply if the statements can safely run twice.',
+      'Possibly undone, for all or a part of the data:',
+      'Look at the data, and add each number to the command: with --reapply to run it for all rows, or with --mark-applied to leave them as they are.',
     ],
     [
       forgotten,
@@ -70,16 +70,19 @@ function toAttention(
       ([some, state, advice]) =>
         `${state} ${some.map(({ file }) => JSON.stringify(file)).join(', ')}. ${advice}`,
     );
-  if (isBehind) problem.push('Migrations that the restored records lack run only after you confirm them.');
+  if (isBehind)
+    problem.push(
+      'Migrations that the restored records lack stop the command until you name them with --reapply or --mark-applied.',
+    );
   return [
     {
       kind: 'migration',
       problem: `The migrations that are recorded in ${keyspace} can differ from the data. ${problem.join(' ')} Use the directory and the token of their application.`,
+      // Operators run this as it is, so it decides only what the revisions prove.
       command: formatCommand('holdfast migrate', [], {
         keyspace: keyspace === MIGRATIONS_KEYSPACE ? undefined : keyspace,
         reapply: toNumbers([...having('split'), ...repeated]),
-        // Marking a partial migration would skip its remaining statements, so `migrate` asks about it.
-        'mark-applied': toNumbers([...having('mixed').filter(({ isComplete }) => isComplete), ...forgotten]),
+        'mark-applied': toNumbers(forgotten),
       }),
     },
   ];

@@ -140,6 +140,9 @@ async def test_refuses_a_condition_that_it_would_ignore(keys: Keys) -> None:
     for invalid in ({}, {"if_absent": True, "if_revision": 1}, {"if_exists": True, "ttl_ms": 0}):
         with fails("HF_BAD_REQUEST"):
             await keys.compare_and_set("k", 2, **invalid)
+    for invalid in ({"prefix": None, "end": "z"}, {"start": "a", "end": None}, {"start": None, "end": "z"}):
+        with fails("HF_BAD_REQUEST"):
+            await keys.delete_range(**invalid)
     with pytest.raises(TypeError, match="if_absent"):
         await keys.set("k", 2, if_absent=True)  # type: ignore[call-arg]
     assert await read(keys, "k") == 1

@@ -100,13 +100,7 @@ describe.each(WAYS)('patches through %s', (way) => {
   it('lose no update in concurrent transactions, and fail one that does not await them', async () => {
     await items.set('raced', { stock: 3 });
     await Promise.all([1, 2, 3].map(() => db.transaction((tx) => tx.in(items).patch('raced', DECREMENT))));
-    const hasty = db.transaction(
-      (tx) =>
-        void tx
-          .in(items)
-          .patch('raced', DECREMENT)
-          .catch(() => undefined),
-    );
+    const hasty = db.transaction((tx) => void tx.in(items).patch('raced', DECREMENT));
     await expect(hasty).rejects.toMatchObject(refused('HF_BAD_REQUEST'));
     expect((await items.get('raced'))?.value).toEqual({ stock: 0 });
   });

@@ -111,3 +111,12 @@ it('lets the time pass for which a change of declared types waits', async () => 
     expect(cluster.nowMs - beforeMs).toBeGreaterThan(1000);
   }
 });
+
+it('lets the time pass while a new feed waits for its first closed revision', async () => {
+  await using cluster = await startTestCluster({ nodes: 1 });
+  for (const name of ['a', 'b', 'c', 'd']) {
+    const { feeds } = cluster.connect().keyspace('default');
+    expect(await feeds.put(name, { queue: name })).toMatchObject({ state: 'running' });
+    await cluster.advance(0);
+  }
+});

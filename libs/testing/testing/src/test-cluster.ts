@@ -70,8 +70,8 @@ export class TestCluster implements AsyncDisposable {
   readonly #clients: DirectClient[] = [];
   readonly #gateways: ServedClient[] = [];
   #failure: Error | undefined;
-  /** Calls in progress that can wait for the leases of cached schemas, which they do without an operation. */
-  #leaseWaits = 0;
+  /** Calls in progress that can wait without an operation: for the leases of cached schemas, or for a closed revision. */
+  #waitingCalls = 0;
 
   constructor({ seed = 1, nodes = 3, faults = [], startAt }: TestClusterOptions) {
     const wallStartMs = startAt?.getTime();
@@ -94,7 +94,7 @@ export class TestCluster implements AsyncDisposable {
     this.#faults = new SeededFaultInjector(this.#cluster, new Prng(seed), faults);
     this.#time = new VirtualTime(
       scheduler,
-      () => this.#leaseWaits > 0 || this.#clients.some(({ pendingOps }) => pendingOps > 0),
+      () => this.#waitingCalls > 0 || this.#clients.some(({ pendingOps }) => pendingOps > 0),
     );
     this.#travel = new TimeTravel({
       time: this.#time,
@@ -191,7 +191,8 @@ export class TestCluster implements AsyncDisposable {
     });
     this.#clients.push(client);
     this.#keepTimeGoing(client.schemas, ['set', 'delete', 'settle']);
-
+    this.#keepTimeGoing(client.coordination, ['putFeed', 'restartFeed']);
+    this.#keepTimeGoing(client.changeLogs, ['open', 'end', 'findRevision']);
     return client;
   }
 
@@ -200,8 +201,8 @@ export class TestCluster implements AsyncDisposable {
       const call = service[name] as (...given: unknown[]) => Promise<unknown>;
       Reflect.set(service, name, (...given: unknown[]) => {
         const result = call.apply(service, given);
-        this.#leaseWaits++;
-        return result.finally(() => this.#leaseWaits--);
+        this.#waitingCalls++;
+        return result.finally(() => this.#waitingCalls--);
       });
     }
   }

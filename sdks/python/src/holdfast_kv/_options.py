@@ -268,15 +268,16 @@ class KeyspaceSettings(DefinitionOptions, generated.KeyspaceDefinition, total=Fa
 _CONDITIONS = frozenset({"fence", "if_revision", "if_absent", "if_exists", "where", "exists", "lease"})
 
 
-def given(options: Mapping[str, Any], kind: type) -> dict[str, Any]:
+def given(options: Mapping[str, Any], kind: type, conditions: tuple[str, ...] = ()) -> dict[str, Any]:
     """Returns the options that are not None, after the checks that Python omits for `**options`.
 
     A condition must not be None: `fence=db.try_lock(...)` would otherwise write without the lock.
+    `conditions` names further options that restrict this operation.
     """
     for name, value in options.items():
         if name not in kind.__annotations__:
             raise TypeError(f"unexpected keyword argument {name!r}")
-        if value is None and name in _CONDITIONS:
+        if value is None and (name in _CONDITIONS or name in conditions):
             raise bad_request(f"{name} is None; omit it for an unconditional operation")
     return {name: value for name, value in options.items() if value is not None}
 

@@ -230,10 +230,11 @@ async function runFunction<R>(
     return { thrown };
   } finally {
     attempt.isOver = true;
+    attempt.isAbandoned = statements.isUnfinished;
   }
   rejectGenerator(result, 'the function of a transaction');
   if (attempt.failure !== undefined) throw attempt.failure;
-  if (statements.isUnfinished)
+  if (attempt.isAbandoned)
     throw badRequest(
       'the function of a transaction has ended before one of its statements, patches or increments: await them',
     );

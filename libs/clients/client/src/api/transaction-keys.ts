@@ -83,33 +83,41 @@ export class TransactionKeys<T> {
   }
 
   /** Applies a merge patch, like {@link Keyspace.update}. It reads the key and must be awaited, like {@link patch}. */
-  async update(key: Key, changes: MergePatch<T>, options: PatchStepOptions = {}): Promise<Patched<T>> {
-    return this.#patch(keyBytes(key), changes, false, options);
+  update(key: Key, changes: MergePatch<T>, options: PatchStepOptions = {}): Promise<Patched<T>> {
+    return this.#start(async () => this.#patch(keyBytes(key), changes, false, options));
   }
 
   /**
    * Applies a JSON Patch, with the errors of {@link Keyspace.patch}. It reads the key, and the new document is written at the commit,
    * so the revision of the result is 0. If the function ends without awaiting it, the transaction fails with `HF_BAD_REQUEST`.
    */
-  async patch(
+  patch(
     key: Key,
     operations: readonly PatchOperation<T>[],
     options: PatchStepOptions = {},
   ): Promise<Patched<T>> {
-    return this.#patch(keyBytes(key), operations, true, options);
+    return this.#start(async () => this.#patch(keyBytes(key), operations, true, options));
   }
 
   /** Adds to a counter, like {@link Keyspace.increment}. It reads the key and must be awaited, like {@link patch}. */
-  async increment(
-    key: Key,
-    delta = 1,
-    options: Pick<IncrementOptions, 'ttlMs' | 'lease'> = {},
-  ): Promise<Counted> {
-    const { key: bytes, ttlMs, lease } = this.#requests.increment(keyBytes(key), delta, options);
-    const { next } = await this.#change(bytes, { ttlMs, lease }, lease === undefined, (old) =>
-      incrementContent(old, delta),
-    );
-    return { value: next.counter, revision: 0 as Revision, replayed: false };
+  increment(key: Key, delta = 1, options: Pick<IncrementOptions, 'ttlMs' | 'lease'> = {}): Promise<Counted> {
+    return this.#start(async () => {
+      const { key: bytes, ttlMs, lease } = this.#requests.increment(keyBytes(key), delta, options);
+      const { next } = await this.#change(bytes, { ttlMs, lease }, lease === undefined, (old) =>
+        incrementContent(old, delta),
+      );
+      return { value: next.counter, revision: 0 as Revision, replayed: false };
+    });
+  }
+
+  /** If the function ends before a change, the transaction reports that. An unhandled rejection of the change would also end the process. */
+  #start<R>(change: () => Promise<R>): Promise<R> {
+    if (this.#attempt.isOver) return change();
+    const result: Promise<R> = change().catch((error: unknown) => {
+      if (this.#attempt.isAbandoned) result.catch(() => undefined);
+      throw error;
+    });
+    return result;
   }
 
   async #patch(

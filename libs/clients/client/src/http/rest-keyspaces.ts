@@ -122,7 +122,7 @@ function toKeyspaceInfo(json: KeyspaceJson): KeyspaceInfo {
 }
 
 function parseReplication({ replication }: KeyspaceJson): KeyspaceInfo['replication'] {
-  if (replication === 'raft') return replication;
+  if (typeof replication === 'string') return replication;
   const { mode, factor, write, read, values, nodes } = replication;
   const replicas = nodes.map((node) => ({ node: nodeId(node) }));
   return { mode, factor, write, read, ...(values !== 'latest' && { values }), replicas };

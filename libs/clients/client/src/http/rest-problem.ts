@@ -30,13 +30,14 @@ export function errorOfAnswer(answer: HttpAnswer, writes: boolean): HoldfastErro
   return errorOfProblem(parseJson(answer.body), retryAfterMs) ?? strangerError(answer, writes);
 }
 
-/** The error in a problem document (RFC 9457); undefined when the code is unknown. */
+/** The error in a problem document (RFC 9457); undefined unless it has a code of Holdfast. */
 export function errorOfProblem(
   problem: JsonObject | undefined,
   retryAfterMs: number,
 ): HoldfastError | undefined {
   const { code, outcome, detail, revision, conflict, retryable } = problem ?? {};
-  if (typeof code !== 'string' || !isErrorCode(code)) return undefined;
+  if (problem === undefined || typeof code !== 'string' || !code.startsWith('HF_')) return undefined;
+  if (!isErrorCode(code)) return errorOfLaterRelease(problem, retryAfterMs);
   const status = ERRORS[code].status;
   return new GatewayError(
     code,
@@ -50,6 +51,22 @@ export function errorOfProblem(
       ...(retryAfterMs > 0 && { retryAfterMs }),
       ...(typeof conflict === 'object' &&
         conflict !== null && { conflict: parseConflict(conflict as JsonObject) }),
+    },
+  );
+}
+
+/** An unknown code is replaced by a general one. The error keeps its outcome, and is retried only if the gateway allows that. */
+function errorOfLaterRelease(problem: JsonObject, retryAfterMs: number): HoldfastError {
+  const { code, status, outcome, title, detail = title } = problem;
+  const retryable = problem['retryable'] === true;
+  return new GatewayError(
+    retryable ? 'HF_UNAVAILABLE' : 'HF_INTERNAL',
+    { status: Number(status), problem },
+    {
+      outcome: OUTCOMES.find((known) => known === outcome) ?? 'unknown',
+      retryable,
+      retryAfterMs: retryAfterMs || undefined,
+      detail: `${String(code)}: ${String(detail)}`,
     },
   );
 }

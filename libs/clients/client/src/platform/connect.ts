@@ -5,6 +5,7 @@
  */
 import { badRequest } from '@holdfast/wire';
 import type { Client } from '../api/client.ts';
+import type { GatewayClient } from '../api/gateway-client.ts';
 import { parseGateways, parseTarget } from '../api/target.ts';
 import { realPlatform, type TlsIdentity } from './platform.ts';
 import type { ConnectOptions, TlsOptions } from './connect-options.ts';
@@ -42,6 +43,9 @@ export type { ConnectOptions, DirectClient, TlsIdentity, TlsOptions };
  * @throws HoldfastError `HF_BAD_REQUEST` when the target or an option is not understood, and what {@link Client.ready} throws; Error
  *   when certificate and key do not fit together.
  */
+export function connect(target: `http${string}`, options?: ConnectOptions): Promise<GatewayClient>;
+/** Connects to gateways or to data nodes. The result has the methods that both support. */
+export function connect(target?: string, options?: ConnectOptions): Promise<Client>;
 export async function connect(target?: string, options: ConnectOptions = {}): Promise<Client> {
   return whenReady(open(target, options));
 }

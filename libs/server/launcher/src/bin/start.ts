@@ -38,6 +38,17 @@ const root = dirname(import.meta.dirname);
 const packaged = isPackaged(root) && !isOfCheckout(root);
 const START = packaged ? 'holdfast start' : 'npm start';
 const START_WITH = packaged ? START : 'npm start --';
+if (process.argv.includes('--help')) {
+  console.log(`Usage: ${START_WITH} [--single | --replace <node>]
+
+Runs three data nodes, a gateway and the admin app on this machine.
+
+  --single          run everything in one process, without replication
+  --replace <node>  replace the node with this id, which has lost its data
+
+HOLDFAST_DATA_DIR sets the data directory, and HOLDFAST_PORT_BASE the first port.`);
+  process.exit(0);
+}
 const dataDirectory = resolveDataDirectory(process.cwd(), process.env);
 if (!existsSync(findEntryPoint(root, 'gateway'))) fail('not built: run npm start, or npm run build');
 if (process.argv.includes('--single')) {

@@ -184,7 +184,7 @@ class Keyspace(Generic[T]):
         Only `prefix=""` selects all keys. Each step of 1,000 keys is atomic, but the whole is not: after a
         `RangeDeletionError`, call it again.
         """
-        checked = given(options, DeleteRangeOptions)
+        checked = given(options, DeleteRangeOptions, conditions=("prefix", "start", "end"))
         if "end" in checked and not checked["end"]:
             raise bad_request("the end of a range deletion must not be empty")
         if "prefix" not in checked and not checked.get("start") and "end" not in checked:

@@ -142,7 +142,7 @@ class Atomic(AtomicSteps, Builder):
 
     def check(self, keyspace: Keyspace[Any], key: Key, **condition: Unpack[Check]) -> Self:
         """Requires a `revision` (0 for no value), that the key `exists` or not, a `value`, or a `where`."""
-        members = given(condition, Check)
+        members = given(condition, Check, conditions=("revision",))
         if "value" in condition:
             members.pop("value", None)
             members["base64"] = b64encode(encode_value(keyspace.codec, condition["value"])).decode()

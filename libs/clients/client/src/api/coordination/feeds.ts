@@ -74,7 +74,9 @@ export class Feeds {
    *   `includeExisting`; `HF_QUOTA_EXCEEDED` beyond 16 feeds
    */
   async put(name: string, feed: NewFeed, options: CallOptions = {}): Promise<FeedInfo> {
-    return this.#session.coordination.putFeed({ ...feed, keyspace: this.#keyspace, name }, options);
+    return this.#session.during({ kind: 'wait', hasEnd: true }, () =>
+      this.#session.coordination.putFeed({ ...feed, keyspace: this.#keyspace, name }, options),
+    );
   }
 
   /**
@@ -86,9 +88,11 @@ export class Feeds {
    */
   async restart(name: string, options: CallOptions & Omit<FeedRestart, keyof Named> = {}): Promise<FeedInfo> {
     const { deadlineMs, signal, ...restart } = options;
-    return this.#session.coordination.restartFeed(
-      { keyspace: this.#keyspace, name, ...restart },
-      { deadlineMs, signal },
+    return this.#session.during({ kind: 'wait', hasEnd: true }, () =>
+      this.#session.coordination.restartFeed(
+        { keyspace: this.#keyspace, name, ...restart },
+        { deadlineMs, signal },
+      ),
     );
   }
 

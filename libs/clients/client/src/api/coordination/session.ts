@@ -31,7 +31,7 @@ export type Activity =
       readonly visibilityMs: number;
       extensionMs?: number | undefined;
     }
-  /** The application waits for a lock, which has a `requestId`, or for messages. */
+  /** The application waits for a lock, which has a `requestId`, for messages, or for the start of a feed. */
   | { readonly kind: 'wait'; readonly hasEnd: boolean; readonly requestId?: string };
 
 /** What the leases, locks and workers of one client share. */

@@ -95,7 +95,7 @@ function OwnerField() {
   const keys = (useApiKeys().data ?? []).filter(
     ({ state, grants }) =>
       state === 'active' &&
-      grants.some(({ role, keyspace, prefix = '' }) => role === 'admin' && keyspace === '*' && prefix === ''),
+      grants.some(({ role, keyspace, prefix }) => role === 'admin' && keyspace === '*' && prefix === ''),
   );
   const none =
     caller.value?.id.includes(':') === true ? 'Choose an API key' : 'The key that you have signed in with';

@@ -517,6 +517,8 @@ async def test_a_message_is_committed_and_acknowledged_with_data(db: AsyncClient
     await second.extend(PATIENCE_MS)
     assert await second.retry(dead=True, error="no body")
     assert [(letter.id, letter.error) async for letter in queue.messages("dead")] == [(second.id, "no body")]
+    with fails("HF_BAD_REQUEST"):
+        await queue.discard(None)  # type: ignore[arg-type]
     assert await queue.redrive() == [second.id]
     stats = await queue.stats()
     assert (stats.waiting, stats.in_flight, stats.dead) == (1, 0, 0)

@@ -105,6 +105,17 @@ describe.each(WAYS)('patches through %s', (way) => {
     expect((await items.get('raced'))?.value).toEqual({ stock: 0 });
   });
 
+  it('fail their transaction even if nobody looks at their error', async () => {
+    const careless = db.transaction(async (tx) => {
+      const own = tx.in(items);
+      void own.patch('absent', DECREMENT);
+      own.set('beside', { stock: 2 });
+      await own.patch('beside', DECREMENT);
+    });
+    await expect(careless).rejects.toMatchObject({ code: 'HF_KEY_NOT_FOUND' });
+    expect(await items.get('beside')).toBeUndefined();
+  });
+
   it('sell each item once, however many buyers there are', async () => {
     await items.set('sold', { stock: 7 });
     const buy = (): Promise<unknown> => items.patch('sold', DECREMENT, { where: sql`stock >= ${1}` });

@@ -5,13 +5,12 @@ import { badRequest, HoldfastError } from '@holdfast/wire';
 import { checkChange } from './batches.ts';
 import { parseKeyspaceStatement } from './keyspace-statement.ts';
 import type { Action, Step } from './migration-step.ts';
-import { isDeclaredUp, removeDownSections, selectUpFiles } from './other-tools.ts';
+import { hasInnerComment, isDeclaredUp, removeDownSections, selectUpFiles } from './other-tools.ts';
 import { findReversal } from './reversal.ts';
 
 /** Most statements of one migration. Its record has a digest of each. */
 export const STATEMENTS_MAX = 1000;
 const FILE_NAME = /^(\d{1,15})(?:[_-].*|\.up)?\.sql$/;
-const COMMENT = /--|\/\*/;
 const DIGEST_BYTES = 12;
 
 /** A directory of migrations. */
@@ -57,9 +56,8 @@ export function readMigrations(files: MigrationFiles): readonly Migration[] {
 function parseFile(file: string, files: MigrationFiles): readonly Step[] {
   const whole = files.read(file);
   const source = removeDownSections(file, whole);
-  const sections: Step[][] = [[]];
   const steps: Step[] = [];
-  let [line, counted, previousEnd] = [1, 0, 0];
+  let [line, counted] = [1, 0];
   try {
     let tokens: Token[] = [];
     for (const token of tokenize(source)) {
@@ -70,11 +68,7 @@ function parseFile(file: string, files: MigrationFiles): readonly Step[] {
         counted = at;
         const text = source.slice(at, token.at).trimEnd();
         const action = parseAction(text, files);
-        const step = { text, line, action, digest: digest(tokens, action) };
-        if (COMMENT.test(source.slice(previousEnd, at))) sections.push([]);
-        sections.at(-1)!.push(step);
-        previousEnd = token.at;
-        if (steps.push(step) > STATEMENTS_MAX)
+        if (steps.push({ text, line, action, digest: digest(tokens, action) }) > STATEMENTS_MAX)
           throw new QueryError('', undefined, `a migration has at most ${STATEMENTS_MAX} statements`);
         tokens = [];
       }
@@ -91,10 +85,10 @@ function parseFile(file: string, files: MigrationFiles): readonly Step[] {
   }
   // An empty file would be recorded, and could then not get its statements any more.
   if (steps.length === 0) throw badRequest(`${file} has no statement`);
-  const reversal = isDeclaredUp(file, whole) ? undefined : findReversal(sections);
+  const reversal = hasInnerComment(source) && !isDeclaredUp(file, whole) ? findReversal(steps) : undefined;
   if (reversal !== undefined)
     throw badRequest(
-      `${file}:${reversal.later.line}: this statement could undo the one in line ${reversal.earlier.line}, and a comment between them could be the heading of a down section. If it is, replace it with "-- migrate:down"; otherwise begin the file with "-- migrate:up"`,
+      `${file}:${reversal.later.line}: this statement could undo the one in line ${reversal.earlier.line}, and a comment could mark it as a down section. If so, write "-- migrate:down" before it; otherwise begin the file with "-- migrate:up"`,
     );
   return steps;
 }

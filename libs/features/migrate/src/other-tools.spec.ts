@@ -108,7 +108,11 @@ it.each([
   expect(() => parse({ '1.sql': `${up};\n/* 戻す */ DROP KEYSPACE b; ${down}` })).toThrow('could undo');
   expect(parse({ '1.sql': `-- migrate:up\n${text}` })).toEqual([up, down]);
   expect(parse({ '1.up.sql': text })).toEqual([up, down]);
-  for (const inline of [`${up}; -- up\n${down}; -- down`, `${up}; /* down */ ${down}`])
+  for (const inline of [
+    `${up}; -- up\n${down}; -- down`,
+    `${up}; /* down */ ${down}`,
+    `${up};\n${down}; -- rollback`,
+  ])
     expect(() => parse({ '1.sql': inline })).toThrow('could undo');
   expect(parse({ '1.sql': `${up};\n${down}` })).toEqual([up, down]);
 });
@@ -129,6 +133,9 @@ it.each([
   `-- Up\n-- Prices are rounded\n-- down\n${UP}`,
   `-- Up\n-- Down\n-- Up (part 2)\n${UP}`,
 ])('refuses the inexact marker in %j', (text) => expect(() => parse({ '1.sql': text })).toThrow('1.sql:3:'));
+
+it('refuses a file that has only a down section', () =>
+  expect(() => parse({ '1.sql': `-- Down Migration\n${DOWN}` })).toThrow('1.sql:1:'));
 
 it('refuses a down file without its up file among pairs', () =>
   expect(() => parse({ '1-a-up.sql': UP, '1-a-down.sql': DOWN, '2-b-down.sql': DOWN })).toThrow(

@@ -60,6 +60,16 @@ export function selectUpFiles(names: readonly string[]): readonly string[] {
   });
 }
 
+/** Whether a comment follows the beginning of the first statement. Any such comment could mark a down section. */
+export function hasInnerComment(source: string): boolean {
+  let hasStatement = false;
+  for (const piece of source.matchAll(PIECE)) {
+    if ((piece.at(1) ?? piece.at(2)) === undefined) hasStatement = true;
+    else if (hasStatement) return true;
+  }
+  return false;
+}
+
 /** Whether the author has said which statements are to be applied, with the name of the file or with the directive of a known tool. */
 export function isDeclaredUp(file: string, source: string): boolean {
   const markers = [...source.trimStart().matchAll(COMMENT_LINE)].map(([, text]) => toMarker(text));
@@ -119,7 +129,7 @@ export function removeDownSections(file: string, source: string): string {
       kept += `${source.slice(keptUntil, piece.index)};${source.slice(piece.index, end).replaceAll(/[^\n]/g, '')}`;
       pieces.lastIndex = keptUntil = end;
     } else if (
-      (hasStatement || mentionsUp || /^\w+$/.test(marker)) &&
+      (hasStatement || mentionsUp || /^\w+(?: migration)?:?$/i.test(marker)) &&
       DOWN_WORD.test(marker) &&
       !isRemark()
     ) {

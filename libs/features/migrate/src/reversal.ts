@@ -5,25 +5,21 @@ import type { Step } from './migration-step.ts';
 /** A part of a keyspace, and what a statement does to it. */
 type Write = readonly [part: string, verb: 'add' | 'remove' | 'modify'];
 
-/**
- * Finds the first statement that could undo one in an earlier section.
- *
- * @param sections the statements of a file, divided at the comments between them
- */
+const INVERSE = { add: 'remove', remove: 'add', modify: 'modify' } as const;
+
+/** Finds the first statement of a file that could undo an earlier one. */
 export function findReversal(
-  sections: readonly (readonly Step[])[],
+  steps: readonly Step[],
 ): { readonly earlier: Step; readonly later: Step } | undefined {
-  const inverse = { add: 'remove', remove: 'add', modify: 'modify' } as const;
   const written = new Map<string, Step>();
-  for (const section of sections) {
-    const writes = section.flatMap((step) =>
-      listWrites(step).map(([part, verb]) => ({ step, verb, target: `${step.action.keyspace} ${part}` })),
-    );
-    for (const { step, verb, target } of writes) {
-      const earlier = written.get(`${inverse[verb]} ${target}`);
+  for (const step of steps) {
+    const { keyspace } = step.action;
+    const writes = listWrites(step);
+    for (const [part, verb] of writes) {
+      const earlier = written.get(`${INVERSE[verb]} ${keyspace} ${part}`);
       if (earlier !== undefined) return { earlier, later: step };
     }
-    for (const { step, verb, target } of writes) written.set(`${verb} ${target}`, step);
+    for (const [part, verb] of writes) written.set(`${verb} ${keyspace} ${part}`, step);
   }
   return undefined;
 }

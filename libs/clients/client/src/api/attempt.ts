@@ -50,8 +50,8 @@ export class Attempt {
   /** The first error of a read. What the function has concluded from it cannot be checked, so the attempt must not commit. */
   failure: HoldfastError | undefined;
   isOver = false;
-  /** The function has ended before one of its changes, so the attempt is not committed. */
-  isAbandoned = false;
+  /** For each patch and increment: its error, or undefined after its success. */
+  readonly changes: Promise<Error | undefined>[] = [];
   readonly #operationMs: number;
   /** The key whose leader has determined the revision. */
   #pinnedBy: Read | undefined;

@@ -230,14 +230,17 @@ async function runFunction<R>(
     return { thrown };
   } finally {
     attempt.isOver = true;
-    attempt.isAbandoned = statements.isUnfinished;
   }
   rejectGenerator(result, 'the function of a transaction');
   if (attempt.failure !== undefined) throw attempt.failure;
-  if (attempt.isAbandoned)
+  if (statements.isUnfinished)
     throw badRequest(
       'the function of a transaction has ended before one of its statements, patches or increments: await them',
     );
+  for (const change of attempt.changes) {
+    const thrown = await change;
+    if (thrown !== undefined) return { thrown };
+  }
   return { result };
 }
 

@@ -1,4 +1,4 @@
-import { copyBytes, EMPTY_BYTES, type Revision } from '@holdfast/io';
+import { asError, copyBytes, EMPTY_BYTES, type Revision } from '@holdfast/io';
 import {
   capture,
   execute,
@@ -90,6 +90,7 @@ export class TransactionKeys<T> {
   /**
    * Applies a JSON Patch, with the errors of {@link Keyspace.patch}. It reads the key, and the new document is written at the commit,
    * so the revision of the result is 0. If the function ends without awaiting it, the transaction fails with `HF_BAD_REQUEST`.
+   * As in `atomic()`, its error fails the whole transaction, even if the function catches it.
    */
   patch(
     key: Key,
@@ -110,13 +111,11 @@ export class TransactionKeys<T> {
     });
   }
 
-  /** If the function ends before a change, the transaction reports that. An unhandled rejection of the change would also end the process. */
+  /** The transaction reports the failure of a change, so one that is not awaited is neither lost nor an unhandled rejection. */
   #start<R>(change: () => Promise<R>): Promise<R> {
-    if (this.#attempt.isOver) return change();
-    const result: Promise<R> = change().catch((error: unknown) => {
-      if (this.#attempt.isAbandoned) result.catch(() => undefined);
-      throw error;
-    });
+    const attempt = this.#attempt;
+    const result = change();
+    if (!attempt.isOver) attempt.changes.push(result.then(() => undefined, asError));
     return result;
   }
 

@@ -166,7 +166,7 @@ describe('responses of a gateway', () => {
     const error = await failing(users.set('a', 1));
     expect(error).toMatchObject({ code: 'HF_TIMEOUT', outcome: 'unknown', detail: 'slow' });
     http.answers = [problem('HF_OF_TOMORROW', 'not_applied')];
-    expect((await failing(users.set('a', 1))).outcome).toBe('unknown');
+    expect((await failing(users.set('a', 1))).outcome).toBe('not_applied');
     http.answers = [answer(502, {}, '<html>')];
     expect(await failing(client.execute({ ...put('a'), deadlineMs: 50 }))).toMatchObject({
       outcome: 'unknown',

@@ -7,6 +7,7 @@ import inspect
 import sys
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from functools import cached_property, partial
+from types import EllipsisType
 from typing import Any, Generic, Self, TypeVar, Unpack
 
 from .. import _shapes as shapes
@@ -210,21 +211,38 @@ class Queue(Generic[T]):
         return messages, page.get("cursor")
 
     def redrive(
-        self, ids: Sequence[str] | None = None, *, limit: int | None = None, **options: Unpack[CallOptions]
+        self,
+        ids: Sequence[str] | EllipsisType = ...,
+        *,
+        limit: int | None = None,
+        **options: Unpack[CallOptions],
     ) -> list[str]:
         """Returns some of these dead letters, or of all, to the queue. The result has their ids.
 
         One call moves up to 100, and fewer if they are large, so repeat it until the result is empty.
         """
-        return self._select("redrive", present(ids=ids, limit=limit), given(options, CallOptions))
+        return self._select("redrive", ids, limit, given(options, CallOptions))
 
     def discard(
-        self, ids: Sequence[str] | None = None, *, limit: int | None = None, **options: Unpack[CallOptions]
+        self,
+        ids: Sequence[str] | EllipsisType = ...,
+        *,
+        limit: int | None = None,
+        **options: Unpack[CallOptions],
     ) -> list[str]:
         """Deletes some of these dead letters, or of all. Repeat it like `redrive`."""
-        return self._select("discard", present(ids=ids, limit=limit), given(options, CallOptions))
+        return self._select("discard", ids, limit, given(options, CallOptions))
 
-    def _select(self, action: str, body: dict[str, Any], options: dict[str, Any]) -> list[str]:
+    def _select(
+        self,
+        action: str,
+        ids: object,
+        limit: int | None,
+        options: dict[str, Any],
+    ) -> list[str]:
+        if ids is None:
+            raise bad_request("ids is None; omit it to select any dead letters")
+        body = present(ids=None if ids is ... else ids, limit=limit)
         request = Request("POST", f"{self._path}:{action}", "unrepeatable", options, body=body)
         request.recognizes_copies = True
         return list((self._transport.send(request, responses.REDRIVE_MESSAGES)).json["ids"])

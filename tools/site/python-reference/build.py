@@ -29,6 +29,16 @@ for name, kind in classes.items():
     if isinstance(kind, pdoc.doc.Class) and name not in ("Client", "AsyncClient", "Codec", "NewMessage"):
         kind.members.pop("__init__", None)
 
+# pdoc hides what a class inherits from a private module, as the results do from their generated bases.
+for kind in classes.values():
+    if isinstance(kind, pdoc.doc.Class):
+        own = {member.name for member in kind.own_members}
+        kind.own_members = [
+            member
+            for member in kind.members.values()
+            if member.name in own or member.taken_from[0].startswith("holdfast_kv._generated")
+        ]
+
 FIRST = ["Client", "Keyspace", "Item", "Query", "Transaction", "Atomic", "Batch", "Queue", "Message", "Lock"]
 for name in sorted(
     classes, key=lambda name: (name.startswith("Async"), name.isupper(), [*FIRST, name].index(name))

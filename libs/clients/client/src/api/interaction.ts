@@ -238,8 +238,8 @@ async function runFunction<R>(
       'the function of a transaction has ended before one of its statements, patches or increments: await them',
     );
   for (const change of attempt.changes) {
-    const thrown = await change;
-    if (thrown !== undefined) return { thrown };
+    const error = await change;
+    if (error !== undefined) return { thrown: error };
   }
   return { result };
 }

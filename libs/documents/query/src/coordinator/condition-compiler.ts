@@ -1,3 +1,4 @@
+import { Pacer } from '@holdfast/expression';
 import { concatBytes, EMPTY_BYTES, type Kernels } from '@holdfast/io';
 import {
   capture,
@@ -12,8 +13,12 @@ import {
 import { Condition, Consistency, FINGERPRINT_BYTES, HoldfastError, OpKind } from '@holdfast/wire';
 import { compileWithSchema, decodeFieldCondition, toConditionError } from '../bind/field-condition.ts';
 import { forgetSchemas, type KeyspaceSchema, NO_SCHEMA, type SchemaCatalog } from '../bind/schema-catalog.ts';
+import { TEXT_STEPS } from '../language/token-stream.ts';
 
 type Keyspace = Operation['keyspace'];
+
+/** A single condition of this size costs about as much as the rest of its write, so it never waits for others. */
+const SHORT_SOURCE_BYTES = 128;
 
 /**
  * Compiles the conditions on fields of writes, with the schemas of their keyspaces, so that no node receives SQL (ADR 0142).
@@ -23,24 +28,17 @@ type Keyspace = Operation['keyspace'];
  * the node then returns the outcome of an earlier request, and otherwise refuses it.
  */
 export class ConditionCompiler extends ForwardingTransport {
-  readonly #schemas: SchemaCatalog;
-  readonly #kernels: Pick<Kernels, 'sha256'>;
+  readonly #context: Context;
 
   constructor(inner: Transport, schemas: SchemaCatalog, kernels: Pick<Kernels, 'sha256'>) {
     super(inner);
-    this.#schemas = schemas;
-    this.#kernels = kernels;
+    this.#context = { transport: inner, catalog: schemas, kernels, pacer: Pacer.on(inner.clock) };
   }
 
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
     if (operation.where === undefined && operation.transaction?.checks.some(isOnFields) !== true)
       return this.inner.submit(operation, sink, tag);
-    return new ConditionalWrite(
-      { transport: this.inner, catalog: this.#schemas, kernels: this.#kernels },
-      capture(operation),
-      sink,
-      tag,
-    );
+    return new ConditionalWrite(this.#context, capture(operation), sink, tag);
   }
 
   override cancel(ticket: Ticket, serial: number, cause: unknown): void {
@@ -53,15 +51,27 @@ interface Context {
   readonly transport: Transport;
   readonly catalog: SchemaCatalog;
   readonly kernels: Pick<Kernels, 'sha256'>;
+  readonly pacer: Pacer;
+  /** The current pause of the pacer. All writes share it, because many of them fit into one turn of the event loop. */
+  pause?: Promise<void> | undefined;
 }
 
-/** One write. If its schemas are cached, it is sent at once, and so keeps its place among the operations of its caller. */
+/** A check on fields, or the condition of a single write in that form. */
+type FieldCheck = Pick<RequestedCheck, 'keyspace' | 'key' | 'value'>;
+
+interface Compiled {
+  readonly value: Uint8Array;
+  readonly keyspaceId: number | undefined;
+}
+
+/** One write. It is sent at once, unless a schema is not cached or this turn of the event loop has compiled enough. */
 class ConditionalWrite implements Ticket, OpSink {
   readonly serial = 0;
   readonly #context: Context;
   readonly #operation: Operation;
   readonly #tag: number;
   readonly #startMs: number;
+  readonly #checks: readonly FieldCheck[];
   /** For each keyspace with a condition, the key of one. */
   readonly #keys: ReadonlyMap<Keyspace, Uint8Array>;
   /** Undefined once it has been called. */
@@ -77,8 +87,10 @@ class ConditionalWrite implements Ticket, OpSink {
     this.#sink = sink;
     this.#tag = tag;
     this.#startMs = context.transport.clock.monotonicMs();
-    const places = operation.transaction?.checks.filter(isOnFields) ?? [operation];
-    this.#keys = new Map(places.map(({ keyspace = operation.keyspace, key }) => [keyspace, key]));
+    this.#checks = operation.transaction?.checks.filter(isOnFields) ?? [
+      { key: operation.key, value: operation.where },
+    ];
+    this.#keys = new Map(this.#checks.map(({ keyspace = operation.keyspace, key }) => [keyspace, key]));
     this.#begin();
   }
 
@@ -124,18 +136,38 @@ class ConditionalWrite implements Ticket, OpSink {
   }
 
   async #send(isLatest: boolean): Promise<void> {
-    const { catalog, transport } = this.#context;
+    const { catalog, transport, pacer } = this.#context;
     const options = { consistency: Consistency.strong, isLatest, deadlineMs: this.#leftMs };
-    const schemas = new Map(
+    const requested = new Map(
       Array.from(this.#keys, ([keyspace, key]) => [keyspace, catalog.get({ keyspace, key, ...options })]),
     );
-    const operation = this.#compile(areCached(schemas) ? schemas : await awaitSchemas(schemas));
-    if (this.#sink === undefined) return;
+    const schemas = areCached(requested) ? requested : await awaitSchemas(requested);
+    const compiled: Compiled[] = [];
+    this.#refusal = undefined;
+    for (const { keyspace = this.#operation.keyspace, value: source = EMPTY_BYTES } of this.#checks) {
+      if (compiled.length > 0 || source.length > SHORT_SOURCE_BYTES) {
+        while (pacer.isOver) await this.#pause();
+        pacer.charge(TEXT_STEPS * source.length);
+      }
+      if (this.#sink === undefined) return;
+      const schema = schemas.get(keyspace) ?? NO_SCHEMA;
+      compiled.push({ value: this.#toProgram(source, keyspace, schema), keyspaceId: schema.keyspaceId });
+    }
+    const operation = this.#toOperation(compiled);
     // A cached schema may lack a new field.
     if (this.#refusal !== undefined && !isLatest) return this.#send(true);
     if (this.#refusal !== undefined && operation.idempotencyKey === undefined) throw this.#refusal;
     const ticket = transport.submit(operation, this, 0);
     this.#sent = ticket && [ticket, ticket.serial];
+  }
+
+  /** @throws HoldfastError `HF_DEADLINE_EXCEEDED` */
+  async #pause(): Promise<void> {
+    const context = this.#context;
+    await (context.pause ??= context.pacer.wait().finally(() => (context.pause = undefined)));
+    const { clock, deadlineMs } = context.transport;
+    if (clock.monotonicMs() - this.#startMs >= (this.#operation.deadlineMs ?? deadlineMs))
+      throw new HoldfastError('HF_DEADLINE_EXCEEDED');
   }
 
   get #leftMs(): number {
@@ -145,19 +177,15 @@ class ConditionalWrite implements Ticket, OpSink {
     return Math.min(deadlineMs, Math.max(1, deadlineMs - Math.floor(clock.monotonicMs() - this.#startMs)));
   }
 
-  #compile(schemas: ReadonlyMap<Keyspace, KeyspaceSchema>): Operation {
+  #toOperation(compiled: readonly Compiled[]): Operation {
     const operation = { ...this.#operation, deadlineMs: this.#leftMs };
-    const compile = (source = EMPTY_BYTES, keyspace = operation.keyspace) => {
-      const schema = schemas.get(keyspace) ?? NO_SCHEMA;
-      return { value: this.#toProgram(source, keyspace, schema), keyspaceId: schema.keyspaceId };
-    };
-    this.#refusal = undefined;
     if (operation.kind !== OpKind.transaction) {
-      const { value: where, keyspaceId } = compile(operation.where);
+      const [{ value: where, keyspaceId }] = compiled;
       return { ...operation, where, keyspaceId: operation.keyspaceId ?? keyspaceId } as Operation;
     }
+    let next = 0;
     const checks = operation.transaction.checks.map((check) =>
-      isOnFields(check) ? { ...check, ...compile(check.value, check.keyspace) } : check,
+      isOnFields(check) ? { ...check, ...compiled[next++] } : check,
     );
     return { ...operation, transaction: { ...operation.transaction, checks } };
   }

@@ -5,7 +5,7 @@ import { badRequest, HoldfastError } from '@holdfast/wire';
 import { checkChange } from './batches.ts';
 import { parseKeyspaceStatement } from './keyspace-statement.ts';
 import type { Action, Step } from './migration-step.ts';
-import { hasInnerComment, isDeclaredUp, removeDownSections, selectUpFiles } from './other-tools.ts';
+import { removeDownSections, selectUpFiles } from './other-tools.ts';
 import { findReversal } from './reversal.ts';
 
 /** Most statements of one migration. Its record has a digest of each. */
@@ -54,8 +54,7 @@ export function readMigrations(files: MigrationFiles): readonly Migration[] {
 }
 
 function parseFile(file: string, files: MigrationFiles): readonly Step[] {
-  const whole = files.read(file);
-  const source = removeDownSections(file, whole);
+  const { source, isAmbiguous } = removeDownSections(file, files.read(file));
   const steps: Step[] = [];
   let [line, counted] = [1, 0];
   try {
@@ -85,7 +84,7 @@ function parseFile(file: string, files: MigrationFiles): readonly Step[] {
   }
   // An empty file would be recorded, and could then not get its statements any more.
   if (steps.length === 0) throw badRequest(`${file} has no statement`);
-  const reversal = hasInnerComment(source) && !isDeclaredUp(file, whole) ? findReversal(steps) : undefined;
+  const reversal = isAmbiguous ? findReversal(steps) : undefined;
   if (reversal !== undefined)
     throw badRequest(
       `${file}:${reversal.later.line}: this statement could undo the one in line ${reversal.earlier.line}, and a comment could mark it as a down section. If so, write "-- migrate:down" before it; otherwise begin the file with "-- migrate:up"`,

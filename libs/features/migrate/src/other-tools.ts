@@ -60,28 +60,15 @@ export function selectUpFiles(names: readonly string[]): readonly string[] {
   });
 }
 
-/** Whether a comment follows the beginning of the first statement. Any such comment could mark a down section. */
-export function hasInnerComment(source: string): boolean {
-  let hasStatement = false;
-  for (const piece of source.matchAll(PIECE)) {
-    if ((piece.at(1) ?? piece.at(2)) === undefined) hasStatement = true;
-    else if (hasStatement) return true;
-  }
-  return false;
-}
-
-/** Whether the author has said which statements are to be applied, with the name of the file or with the directive of a known tool. */
-export function isDeclaredUp(file: string, source: string): boolean {
-  const markers = [...source.trimStart().matchAll(COMMENT_LINE)].map(([, text]) => toMarker(text));
-  // A plain `Up` can be paired with any heading, so it counts only together with its `Down`.
-  const plain = markers.find((marker) => UP.test(marker) && /^up/i.test(marker));
-  return (
-    /\.up\.sql$/i.test(file) ||
-    markers.some(
-      (marker) =>
-        DOWN.test(marker) || isCounterpart(marker, plain) || (UP.test(marker) && !/^up/i.test(marker)),
-    )
-  );
+/** The part of a file that is to be applied. */
+export interface UpSections {
+  /** Has the same lines as the file. */
+  readonly source: string;
+  /**
+   * A comment follows the beginning of the first statement, and neither the name of the file nor a known directive says which
+   * statements are to be applied. Whatever its words are, that comment could mark a down section.
+   */
+  readonly isAmbiguous: boolean;
 }
 
 /**
@@ -89,13 +76,15 @@ export function isDeclaredUp(file: string, source: string): boolean {
  *
  * @throws HoldfastError `HF_BAD_REQUEST` with the line of a directive that is not supported or is ambiguous
  */
-export function removeDownSections(file: string, source: string): string {
+export function removeDownSections(file: string, source: string): UpSections {
   const refuse = (at: number, reason: string): Error =>
     badRequest(`${file}:${source.slice(0, at).split('\n').length}: ${reason}`);
   let [kept, keptUntil] = ['', 0];
   let up: string | undefined;
   let headingAt: number | undefined;
   let hasStatement = false;
+  let hasInnerComment = false;
+  let isDeclared = /\.up\.sql$/i.test(file);
   /** An up section can be empty, and have the marker of an unknown tool. */
   let mentionsUp = false;
   const pieces = new RegExp(PIECE);
@@ -110,6 +99,7 @@ export function removeDownSections(file: string, source: string): string {
       hasStatement = true;
       continue;
     }
+    hasInnerComment ||= hasStatement;
     const marker = toMarker(comment);
     // A remark at the end of a line, as in `SET status = 0 -- down`, is no heading.
     const isRemark = (): boolean =>
@@ -119,6 +109,8 @@ export function removeDownSections(file: string, source: string): string {
       if (up === undefined && hasStatement)
         throw refuse(piece.index, 'statements come before this marker: move them below it');
       [up, headingAt] = [marker, undefined];
+      // A plain `Up` can be paired with any heading, so it counts only together with its `Down`.
+      isDeclared ||= piece.at(1) !== undefined && !/^up/i.test(marker);
     } else if (DOWN.test(marker) || (isCounterpart(marker, up) && !isRemark())) {
       if (piece.at(2) !== undefined || (!DOWN.test(marker) && followsProse(source, piece.index))) {
         // The marker may have been commented out together with its section, or be the end of a sentence.
@@ -128,6 +120,7 @@ export function removeDownSections(file: string, source: string): string {
       const end = findUpMarker(source, pieces.lastIndex, refuse);
       kept += `${source.slice(keptUntil, piece.index)};${source.slice(piece.index, end).replaceAll(/[^\n]/g, '')}`;
       pieces.lastIndex = keptUntil = end;
+      isDeclared = true;
     } else if (
       (hasStatement || mentionsUp || /^\w+(?: migration)?:?$/i.test(marker)) &&
       DOWN_WORD.test(marker) &&
@@ -142,7 +135,7 @@ export function removeDownSections(file: string, source: string): string {
     }
     mentionsUp ||= /\bup\b/i.test(marker);
   }
-  return kept + source.slice(keptUntil);
+  return { source: kept + source.slice(keptUntil), isAmbiguous: hasInnerComment && !isDeclared };
 }
 
 /** The position of the next line with a marker of {@link UP}, or the end. */

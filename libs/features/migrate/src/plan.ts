@@ -3,7 +3,7 @@ import { type Effect, findPending, type MigrationRecord } from './history.ts';
 import type { Migration } from './migration-files.ts';
 import type { Step } from './migration-step.ts';
 import { type Assessment, rewind } from './restore-impact.ts';
-import type { History } from './records.ts';
+import { type History, isInDoubt } from './records.ts';
 import type { IfReplaced } from './batches.ts';
 
 /** What an operator has decided about migrations that cannot simply run. */
@@ -118,10 +118,10 @@ export function findDoubtfulStep(
   found: Assessment | undefined,
   undecided: History['undecided'],
 ): Step | undefined {
-  const { done = [], accepted = 0 } = found?.record ?? {};
+  const { done = [] } = found?.record ?? {};
   return steps
     .slice(found?.impact === 'undone' ? 0 : done.length)
-    .find(({ action }) => (undecided.get(action.keyspace) ?? 0) > accepted);
+    .find(({ action }) => isInDoubt(undecided, action.keyspace, found?.record));
 }
 
 function undecidedError(detail: string): HoldfastError {

@@ -25,6 +25,15 @@ export interface History {
   readonly undecided: ReadonlyMap<string, number>;
 }
 
+/** Whether a keyspace can have effects of a migration that its record, if there is one, does not show. */
+export function isInDoubt(
+  undecided: History['undecided'],
+  keyspace: string,
+  record: MigrationRecord | undefined,
+): boolean {
+  return (undecided.get(keyspace) ?? 0) > (record?.accepted ?? 0);
+}
+
 /** What the report of a restore needs to know about one recorded migration. */
 export interface RecordState {
   readonly version: number;
@@ -95,16 +104,16 @@ export async function inspectRecords(client: Client, keyspace: string): Promise<
     const rows = await readRows(client, keyspace);
     if (rows.length === 0) return [];
     const { assessments, undecided } = await toHistory(client, keyspace, rows);
-    return assessments.map(({ record: { version, file, applied_at, effects, accepted = 0 }, impact }) => {
+    return assessments.map(({ record, impact }) => {
+      const { version, file, applied_at, effects } = record;
       const keyspaces = effects.map((one) => one.keyspace);
       // A run that the records have lost can have repeated what they show as undone.
-      const isInDoubt =
-        impact !== 'intact' && keyspaces.some((name) => (undecided.get(name) ?? 0) > accepted);
+      const isMixed = impact !== 'intact' && keyspaces.some((name) => isInDoubt(undecided, name, record));
       return {
         version,
         file,
         isComplete: applied_at !== undefined,
-        impact: isInDoubt ? 'mixed' : impact,
+        impact: isMixed ? 'mixed' : impact,
         keyspaces,
       };
     });

@@ -105,14 +105,17 @@ describe.each(WAYS)('patches through %s', (way) => {
     expect((await items.get('raced'))?.value).toEqual({ stock: 0 });
   });
 
-  it('fail their transaction even if nobody looks at their error', async () => {
+  it.each([
+    ['HF_KEY_NOT_FOUND', {}],
+    ['HF_BAD_REQUEST', { ttlMs: Number.NaN }],
+  ])('fail their transaction with %s even if nobody looks at their error', async (code, options) => {
     const careless = db.transaction(async (tx) => {
       const own = tx.in(items);
-      void own.patch('absent', DECREMENT);
+      void own.patch('absent', DECREMENT, options);
       own.set('beside', { stock: 2 });
       await own.patch('beside', DECREMENT);
     });
-    await expect(careless).rejects.toMatchObject({ code: 'HF_KEY_NOT_FOUND' });
+    await expect(careless).rejects.toMatchObject({ code });
     expect(await items.get('beside')).toBeUndefined();
   });
 

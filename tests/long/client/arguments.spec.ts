@@ -480,10 +480,19 @@ const SURFACES: Readonly<Record<string, Surface>> = {
   },
   'keys in a transaction': {
     visit: (db, work) => db.transaction((tx) => work(tx.in(keysOf(db)))),
+    others: ['update', 'patch', 'increment'],
     methods: () => ({
-      ...steps,
+      get: steps.get,
+      set: steps.set,
+      delete: steps.delete,
       scan: [options({ ...BOUNDS, reverse: unsupported })],
     }),
+  },
+  'changes in a transaction, which abort it': {
+    visit: (db, work) =>
+      expect(db.transaction((tx) => work(tx.in(keysOf(db))))).rejects.toBeInstanceOf(HoldfastError),
+    others: ['get', 'set', 'delete', 'scan'],
+    methods: () => ({ update: steps.update, patch: steps.patch, increment: steps.increment }),
   },
   query: {
     visit: (db, work) => work(db.query('DELETE FROM "default" WHERE TRUE')),

@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, equalBytes, keyText, type Revision } from '@holdfast/io';
+import { asError, compareBytes, EMPTY_BYTES, equalBytes, keyText, type Revision } from '@holdfast/io';
 import type { StatementRunner, TransactionEffects } from '@holdfast/query';
 import {
   type CallOptions,
@@ -76,6 +76,12 @@ export class Attempt {
   open(): this {
     if (this.isOver) throw badRequest('a transaction is used inside its function only');
     return this;
+  }
+
+  /** Makes the transaction report the failure of a change, so that one that is not awaited is neither lost nor an unhandled rejection. */
+  track<R>(change: Promise<R>): Promise<R> {
+    if (!this.isOver) this.changes.push(change.then(() => undefined, asError));
+    return change;
   }
 
   /** Records the error of a read, and throws it. A value that cannot be decoded has been read, and is checked like any other. */

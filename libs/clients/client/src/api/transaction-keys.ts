@@ -1,4 +1,4 @@
-import { asError, copyBytes, EMPTY_BYTES, type Revision } from '@holdfast/io';
+import { copyBytes, EMPTY_BYTES, type Revision } from '@holdfast/io';
 import {
   capture,
   execute,
@@ -27,6 +27,15 @@ type Expiry = Pick<RequestedStep, 'ttlMs' | 'lease' | 'patchFlags'>;
 export class TransactionKeys<T> {
   static {
     checkMethods(this.prototype, TRANSACTION_KEYS);
+    // This wraps the checks, so that an invalid argument fails the transaction like any other error of a change.
+    for (const name of ['update', 'patch', 'increment']) {
+      const change = Reflect.get(this.prototype, name) as (...given: unknown[]) => Promise<unknown>;
+      Object.defineProperty(this.prototype, name, {
+        value(this: TransactionKeys<unknown>, ...given: unknown[]) {
+          return this.#attempt.track(change.apply(this, given));
+        },
+      });
+    }
   }
 
   readonly #attempt: Attempt;
@@ -83,8 +92,8 @@ export class TransactionKeys<T> {
   }
 
   /** Applies a merge patch, like {@link Keyspace.update}. It reads the key and must be awaited, like {@link patch}. */
-  update(key: Key, changes: MergePatch<T>, options: PatchStepOptions = {}): Promise<Patched<T>> {
-    return this.#start(async () => this.#patch(keyBytes(key), changes, false, options));
+  async update(key: Key, changes: MergePatch<T>, options: PatchStepOptions = {}): Promise<Patched<T>> {
+    return this.#patch(keyBytes(key), changes, false, options);
   }
 
   /**
@@ -92,31 +101,25 @@ export class TransactionKeys<T> {
    * so the revision of the result is 0. If the function ends without awaiting it, the transaction fails with `HF_BAD_REQUEST`.
    * As in `atomic()`, its error fails the whole transaction, even if the function catches it.
    */
-  patch(
+  async patch(
     key: Key,
     operations: readonly PatchOperation<T>[],
     options: PatchStepOptions = {},
   ): Promise<Patched<T>> {
-    return this.#start(async () => this.#patch(keyBytes(key), operations, true, options));
+    return this.#patch(keyBytes(key), operations, true, options);
   }
 
   /** Adds to a counter, like {@link Keyspace.increment}. It reads the key and must be awaited, like {@link patch}. */
-  increment(key: Key, delta = 1, options: Pick<IncrementOptions, 'ttlMs' | 'lease'> = {}): Promise<Counted> {
-    return this.#start(async () => {
-      const { key: bytes, ttlMs, lease } = this.#requests.increment(keyBytes(key), delta, options);
-      const { next } = await this.#change(bytes, { ttlMs, lease }, lease === undefined, (old) =>
-        incrementContent(old, delta),
-      );
-      return { value: next.counter, revision: 0 as Revision, replayed: false };
-    });
-  }
-
-  /** The transaction reports the failure of a change, so one that is not awaited is neither lost nor an unhandled rejection. */
-  #start<R>(change: () => Promise<R>): Promise<R> {
-    const attempt = this.#attempt;
-    const result = change();
-    if (!attempt.isOver) attempt.changes.push(result.then(() => undefined, asError));
-    return result;
+  async increment(
+    key: Key,
+    delta = 1,
+    options: Pick<IncrementOptions, 'ttlMs' | 'lease'> = {},
+  ): Promise<Counted> {
+    const { key: bytes, ttlMs, lease } = this.#requests.increment(keyBytes(key), delta, options);
+    const { next } = await this.#change(bytes, { ttlMs, lease }, lease === undefined, (old) =>
+      incrementContent(old, delta),
+    );
+    return { value: next.counter, revision: 0 as Revision, replayed: false };
   }
 
   async #patch(

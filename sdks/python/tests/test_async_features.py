@@ -285,6 +285,37 @@ async def test_a_transaction_has_results_and_an_otherwise(db: AsyncClient, keys:
     assert (patched.value, count, absent, item.value) == ({"n": 1}, 7, None, {"n": 2})
 
 
+async def test_both_forms_of_a_transaction_patch_and_increment(db: AsyncClient, keys: Keys) -> None:
+    async def change(tx: AsyncTransaction) -> None:
+        tx.increment(keys, "n", 2)
+        tx.set(keys, "a", {"x": 1, "y": 1})
+        tx.update(keys, "a", {"y": 2})
+        tx.patch(keys, "a", [{"op": "move", "from": "/y", "path": "/z"}])
+        with fails("HF_BAD_REQUEST"):
+            await tx.get(keys, "a")
+        with fails("HF_BAD_REQUEST"):
+            tx.delete(keys, "n")
+        with fails("HF_BAD_REQUEST"):
+            await tx.execute(f"DELETE FROM {keys.name} WHERE TRUE")
+
+    async def miss(tx: AsyncTransaction) -> None:
+        tx.increment(keys, "n")
+        tx.update(keys, "absent", {"x": 1})
+
+    async def give_up(tx: AsyncTransaction) -> None:
+        await tx.get(keys, "a")
+        await tx.get(keys, "n")
+        tx.increment(keys, "n")
+        raise LookupError
+
+    await db.transaction(change)
+    with fails("HF_KEY_NOT_FOUND"):
+        await db.transaction(miss)
+    with pytest.raises(LookupError):
+        await db.transaction(give_up)
+    assert [item.value async for item in keys.scan()] == [{"x": 1, "z": 2}, 2]
+
+
 async def test_a_transaction_runs_again_if_a_scanned_interval_changes(db: AsyncClient, keys: Keys) -> None:
     await keys.set_many({"a/1": 1, "a/3": 3, "b": 0})
     intruders = ["c", "a/2"]

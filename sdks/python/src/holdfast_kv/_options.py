@@ -170,9 +170,12 @@ class IncrementOptions(WriteOptions, Expiry, total=False):
     pass
 
 
-class PatchStepOptions(Expiry, total=False):
+class DeferredPatchOptions(Expiry, total=False):
     create: bool | None
     """Begins with `{}` if the key has no value."""
+
+
+class PatchStepOptions(DeferredPatchOptions, total=False):
     returning: Literal["new", "old"] | None
     """Returns the document from after the patch, or from before it."""
 

@@ -15,6 +15,7 @@ from .._options import (
     Bounds,
     Check,
     CommitOptions,
+    DeferredPatchOptions,
     Expiry,
     Fence,
     Key,
@@ -235,6 +236,8 @@ class AsyncTransaction:
         self._statement_mutex = Mutex()
         self._running_statements = 0
         self._writes: dict[_Name, dict[str, Any]] = {}
+        # The keys with patches or increments. The server evaluates those steps of `_atomic` at the commit.
+        self._deferred: set[_Name] = set()
         self._atomic = AsyncAtomic(transport)
         self._failure: HoldfastError | None = None
         self._is_over = False
@@ -272,7 +275,7 @@ class AsyncTransaction:
 
         At the commit, no key must have been added, changed or removed within the pages that were loaded.
         """
-        self._name(keyspace, b"")
+        self._check_keyspace(keyspace)
         first, end = _interval(given(bounds, Bounds))
         positive("page_size", page_size)
 
@@ -357,6 +360,41 @@ class AsyncTransaction:
     def delete(self, keyspace: AsyncKeyspace[Any], key: Key) -> None:
         self._writes[self._name(keyspace, key)] = step("delete", keyspace.name, key)
 
+    def update(
+        self,
+        keyspace: AsyncKeyspace[Any],
+        key: Key,
+        members: dict[str, Any],
+        **options: Unpack[DeferredPatchOptions],
+    ) -> None:
+        """Merges members into a document (RFC 7396) at the commit, with the restrictions of `patch`."""
+        self._defer(keyspace, key).update(keyspace, key, members, **given(options, DeferredPatchOptions))
+
+    def patch(
+        self,
+        keyspace: AsyncKeyspace[Any],
+        key: Key,
+        operations: Sequence[Mapping[str, Any]],
+        **options: Unpack[DeferredPatchOptions],
+    ) -> None:
+        """Applies a JSON Patch (RFC 6902) at the commit. If it fails there, the transaction raises its error.
+
+        The new value is unknown until then. So a later statement, or a later `get`, `set` or `delete` of
+        this key, raises `HF_BAD_REQUEST`.
+        """
+        self._defer(keyspace, key).patch(keyspace, key, operations, **given(options, DeferredPatchOptions))
+
+    def increment(
+        self, keyspace: AsyncKeyspace[Any], key: Key, delta: int = 1, **options: Unpack[Expiry]
+    ) -> None:
+        """Adds to a counter at the commit, with the restrictions of `patch`."""
+        self._defer(keyspace, key).increment(keyspace, key, delta, **options)
+
+    def _defer(self, keyspace: AsyncKeyspace[Any], key: Key) -> AsyncAtomic:
+        self._check_keyspace(keyspace)
+        self._deferred.add((keyspace.name, to_bytes(key)))
+        return self._atomic
+
     def fence(self, lock: Fence) -> None:
         """The transaction raises `HF_LOCK_NOT_HELD` unless this grant still holds its lock at the commit."""
         self._open().fence(lock)
@@ -389,6 +427,10 @@ class AsyncTransaction:
         By default, those are the pending ones.
         """
         self._open()
+        if writes is None and self._deferred:
+            raise bad_request(
+                "a statement cannot see the patches and increments of its transaction: run it first"
+            )
         self._running_statements += 1
         try:
             async with self._statement_mutex:
@@ -436,11 +478,16 @@ class AsyncTransaction:
             raise bad_request("a transaction can only be used inside its function")
         return self._atomic
 
-    def _name(self, keyspace: AsyncKeyspace[Any], key: Key) -> _Name:
+    def _check_keyspace(self, keyspace: AsyncKeyspace[Any]) -> None:
         self._open()
         if keyspace._transport is not self._transport:
             raise bad_request("the keyspace belongs to another client")
-        return keyspace.name, to_bytes(key)
+
+    def _name(self, keyspace: AsyncKeyspace[Any], key: Key) -> _Name:
+        self._check_keyspace(keyspace)
+        if (name := (keyspace.name, to_bytes(key))) in self._deferred:
+            raise bad_request("the key has a patch or an increment, whose result is unknown until the commit")
+        return name
 
     def _drop_effects(self) -> None:
         self._writes = {}
@@ -451,8 +498,9 @@ class AsyncTransaction:
             self._atomic._add("checks", step(None, keyspace, key, revision=revision))
         for reads in self._statement_reads:
             self._atomic._add("checks", {"reads": reads})
-        for write in self._writes.values():
-            self._atomic._step(write)
+        # No write follows a deferred step of its key, so the writes come first. Nobody reads the results.
+        self._atomic._steps[:0] = self._writes.values()
+        self._atomic._parsers.clear()
         return await self._atomic.commit()
 
 
@@ -513,7 +561,7 @@ async def run_transaction(
                 raise tx._failure
             if tx._running_statements and raised is None:
                 raise bad_request("the function of a transaction has ended before one of its statements")
-            is_read_only = not tx._writes and not tx._atomic._parts
+            is_read_only = not (tx._writes or tx._atomic._steps or tx._atomic._parts)
             if (is_read_only and tx._list_reads() <= tx._current_keys) or (commit := await tx._commit()):
                 if raised is not None:
                     raise raised

@@ -143,8 +143,9 @@ export class TreeHistory {
     for (let i = randomInteger(random, 1, 30); i > 0; i--) {
       const key = randomPick(random, this.#keys);
       this.#revision += randomInteger(random, 0, 2);
-      // Some versions arrive after newer ones, but never where those may have been dropped.
-      const oldest = Math.min(this.#revision, Math.max(this.#horizon + 1, this.#revision - 500));
+      // Some versions arrive after newer ones, but never below the horizon or a deletion, as `Tree` requires.
+      const floor = Math.max(this.#horizon, this.#model.lastDeletion(key));
+      const oldest = Math.min(this.#revision, Math.max(floor + 1, this.#revision - 500));
       const revision = randomChance(random, 0.05)
         ? randomInteger(random, oldest, this.#revision)
         : this.#revision;

@@ -58,6 +58,14 @@ export class TreeModel {
     return reverse ? found.reverse() : found;
   }
 
+  /** The revision of the newest tombstone or range deletion of a key; -1: there is none. */
+  lastDeletion(key: Uint8Array): number {
+    let last = this.#ranges.findLast(({ start, end }) => isInside(key, start, end))?.revision ?? -1;
+    for (const [revision, value] of this.#keys.get(keyName(key))?.versions ?? [])
+      if (value === undefined && revision > last) last = revision;
+    return last;
+  }
+
   /** A copy that does not change with later writes. */
   fork(): TreeModel {
     const copy = new TreeModel();

@@ -74,6 +74,11 @@ export class TableCache {
   async close(table: Table): Promise<void> {
     // Otherwise an open in progress would register its reader afterwards.
     await table.opening?.catch(() => undefined);
+    await this.#evict(table);
+  }
+
+  /** Removes the reader before the first await, so that nobody can pin it after the caller has found it unused. */
+  async #evict(table: Table): Promise<void> {
     const { reader } = table;
     table.reader = undefined;
     if (this.#open.delete(table)) this.#bytes -= reader?.bytes ?? 0;
@@ -93,20 +98,20 @@ export class TableCache {
     this.#open.add(table);
     this.#bytes += reader.bytes;
     while (this.#open.size > this.#limits.tables || this.#bytes > this.#limits.bytes) {
-      if (!(await this.#closeLeastRecent(table))) break;
+      if (!(await this.#closeLeastRecent())) break;
     }
     return reader;
   }
 
-  /** False when all others are in use. */
-  async #closeLeastRecent(except: Table): Promise<boolean> {
+  /** False when all tables are in use or still being opened. */
+  async #closeLeastRecent(): Promise<boolean> {
     let oldest: Table | undefined;
     for (const table of this.#open) {
-      if (table === except || table.pins > 0) continue;
+      if (table.opening !== undefined || table.pins > 0) continue;
       if (oldest === undefined || table.usedAt < oldest.usedAt) oldest = table;
     }
     if (oldest === undefined) return false;
-    await this.close(oldest);
+    await this.#evict(oldest);
     return true;
   }
 }

@@ -51,7 +51,8 @@ import {
  *
  * Keys have 1 .. KEY_BYTES_MAX bytes and are in byte order. A version is (key, revision); the caller chooses the
  * revision, an integer below 2^53. Reads find the newest version at or below a revision, in whatever order versions
- * were written.
+ * were written. But a put must not be hidden only by a deletion from an earlier batch: a compaction drops a tombstone when no
+ * deeper level has its key, and the put would then become visible.
  *
  * Without a WAL, `apply` becomes durable with a flush. The *marks* in the batches say how far that is: after a crash
  * the tree has exactly the batches up to the {@link durableMark} of each group, and the caller applies the rest again

@@ -39,7 +39,7 @@ function welcome({ gateway, admin, dataDirectory, keyFile }: SingleSettings): st
 Holdfast is ready in one process, after ${(performance.now() / 1000).toFixed(1)} s.
 
   gateway   ${api}   API: ${api}/docs
-  dashboard ${dashboard}
+  console   ${dashboard}
   data      ${dataDirectory}
 ${keyFile === undefined ? '' : `  root key  ${keyFile}\n`}`;
 }

@@ -20,6 +20,9 @@ export type Fatal = (reason: string, error: unknown) => void;
 /** Set by a supervisor that keeps the standard input of the process open: when the input ends, the process stops. */
 export const SUPERVISED_VARIABLE = 'HOLDFAST_SUPERVISED';
 
+/** Under `npm start` or `npx`, one Ctrl-C arrives from the terminal and again from npm, within this many milliseconds. */
+const SAME_INTERRUPT_MS = 500;
+
 const SIGNAL_NUMBERS = { SIGTERM: 15, SIGINT: 2 } as const;
 
 /**
@@ -40,12 +43,15 @@ export async function runProcess(
   // Deferred, so that a handler exists for a signal that is sent after the first output.
   const starting = Promise.resolve().then(() => start(fatal));
   let stopping = false;
+  let stoppingSinceMs = 0;
   const onSignal = (signal: keyof typeof SIGNAL_NUMBERS): void => {
     if (stopping) {
+      if (signal === 'SIGINT' && performance.now() - stoppingSinceMs < SAME_INTERRUPT_MS) return;
       log.warn({ signal }, 'second signal: stopping at once');
       process.exit(128 + SIGNAL_NUMBERS[signal]);
     }
     stopping = true;
+    stoppingSinceMs = performance.now();
     log.info({ signal }, 'stopping');
     setTimeout(
       () => fatal('not stopped in time', new Error(`still busy after ${drainMs} ms`)),

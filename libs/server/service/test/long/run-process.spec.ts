@@ -50,6 +50,14 @@ it('stops in order when its supervisor has ended', async () => {
   expect(await new Promise((resolve) => child.once('close', resolve))).toBe(0);
 });
 
+it('keeps draining when both the terminal and npm deliver one Ctrl-C', async () => {
+  const twice = [
+    ['serving', 'SIGINT'],
+    ['stopping', 'SIGINT'],
+  ] as const;
+  expect((await live('hangs', twice)).fatal).toEqual([expect.stringContaining('not stopped in time')]);
+});
+
 it('stops at once on a second signal', async () => {
   const twice = [
     ['serving', 'SIGTERM'],

@@ -5,6 +5,7 @@ import { migrate, type MigrateOptions } from '@holdfast/migrate';
 import { listMigrations, loadMigrations } from '@holdfast/migrate/node';
 import { SimDisk } from '@holdfast/sim';
 import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
+import fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 const INCONSISTENT = { code: 'HF_CONFLICT', retryable: false };
@@ -55,6 +56,14 @@ class World extends BackupCluster {
       ...options,
     });
     return attention.map(({ command }) => command).join();
+  }
+
+  /** Runs a printed command. */
+  runCommand(command: string): Promise<number> {
+    const [reapply, markApplied, lastRestore] = ['reapply', 'mark-applied', 'last-restore'].map((name) =>
+      new RegExp(`--${name} (\\S+)`).exec(command)?.[1].split(',').map(Number),
+    );
+    return this.migrate({}, { reapply, markApplied, lastRestore: lastRestore?.[0] });
   }
 
   async states(): Promise<string> {
@@ -196,7 +205,7 @@ it(
   World.test(async (world) => {
     await world.migrate({ '2.sql': increment('a'), '3.sql': increment('b') });
     await world.restore('a');
-    expect(await world.restore('history')).toMatch(/--reapply 2 --mark-applied 3$/);
+    expect(await world.restore('history')).toMatch(/--reapply 2 --mark-applied 3 --last-restore \d+$/);
     expect(await world.states()).toBe('applied,inconsistent,inconsistent');
     await world.migrate({}, { reapply: [2], markApplied: [3], to: 2 });
     await expect(world.migrate()).rejects.toMatchObject(INCONSISTENT);
@@ -241,7 +250,7 @@ it(
     const after = await world.backUp();
     await world.restore('a', { backup: before });
     await world.migrate();
-    expect(await world.restore('history', { backup: after })).toMatch(/--mark-applied 2$/);
+    expect(await world.restore('history', { backup: after })).toMatch(/--mark-applied 2 --last-restore \d+$/);
     expect(await world.restore('history', { backup: before })).toBe(UNDECIDED);
     await world.migrate({}, { markApplied: [2] });
     expect(await world.restore('a', { backup: before })).toBe(UNDECIDED);
@@ -287,4 +296,166 @@ it(
     await world.client.keyspace('b').set('migration/birds', 'south');
     expect(await world.restore('a')).toBe('');
   }),
+);
+
+const copy = (from: string, to: string): string =>
+  `INSERT INTO ${to} (_key, n) SELECT 'of-' || _key, n FROM ${from};`;
+const CLEAR = 'DELETE FROM a WHERE TRUE;';
+
+it.each<[string, Record<string, string>]>([
+  ['in one file', { '2.sql': copy('a', 'b') + CLEAR }],
+  ['in two files', { '2.sql': copy('a', 'b'), '3.sql': CLEAR }],
+  [
+    'through a temporary keyspace',
+    { '2.sql': `CREATE KEYSPACE t; ${copy('a', 't')}${copy('t', 'b')}${CLEAR} DROP KEYSPACE t` },
+  ],
+])('does not delete restored rows that a move %s has never copied', FULL_SCALE_ONLY, (_, files) =>
+  World.test(async (world) => {
+    await world.client.keyspace('a').delete('k');
+    await world.migrate(files);
+    await expect(world.runCommand(await world.restore('a'))).rejects.toMatchObject(INCONSISTENT);
+    await world.runCommand(await world.restore('b'));
+    expect(await world.client.keyspace('b').count()).toBe(2);
+  })(),
+);
+
+it(
+  'does not begin to repeat a migration whose source is gone, and lets its file be removed',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    await world.migrate({ '2.sql': CLEAR + copy('b', 'a') });
+    await world.client.keyspaces.delete('b');
+    await expect(world.runCommand(await world.restore('a'))).rejects.toMatchObject(INCONSISTENT);
+    delete world.files['2.sql'];
+    expect([await world.migrate({ '3.sql': increment('a') }), await world.migrate()]).toEqual([1, 0]);
+    expect(await world.states()).toBe('applied,applied');
+  }),
+);
+
+it(
+  'does not repeat a migration after a later one has changed its keyspace',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    await world.migrate({ '2.sql': increment('a') });
+    await world.restore('a');
+    delete world.files['2.sql'];
+    await world.migrate({ '3.sql': increment('a') });
+    await expect(world.migrate({ '2.sql': increment('a') })).rejects.toMatchObject(INCONSISTENT);
+  }),
+);
+
+it(
+  'stops a run during which one of its keyspaces is rolled back',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    const files = {
+      '2.sql': increment('a'),
+      // It lasts longer than the restore.
+      '3.sql': increment('b').repeat(300),
+      '4.sql': 'UPDATE a SET n = n * 100 WHERE TRUE',
+    };
+    let restored: Promise<string> | undefined;
+    const onEvent = (): void => void (restored ??= world.restore('a'));
+    await expect(world.migrate(files, { onEvent })).rejects.toThrow('a was restored');
+    await restored;
+    await world.migrate();
+    expect(await world.counters()).toEqual([100, 300]);
+  }),
+);
+
+it.each([
+  ['a,b', [1, 1]],
+  ['history,a,b', [1, 1]],
+  ['a,history', [0, 1]],
+])(
+  'ignores the printed decisions that later rollbacks have outdated: %s',
+  FULL_SCALE_ONLY,
+  (order, counters) =>
+    World.test(async (world) => {
+      await world.migrate({ '2.sql': increment('a') + increment('b') });
+      const commands: string[] = [];
+      for (const keyspace of order.split(',')) commands.push(await world.restore(keyspace));
+      for (const command of commands)
+        await world.runCommand(command).catch((error: unknown) => expect(error).toMatchObject(INCONSISTENT));
+      expect(await world.counters()).toEqual(counters);
+    })(),
+);
+
+it(
+  'lists what was inconsistent in the backup after a restore of the whole cluster',
+  FULL_SCALE_ONLY,
+  async () => {
+    const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
+    const original = new World(1, objects);
+    const added = { '2.sql': increment('a') + increment('b') };
+    const prepare = async (): Promise<string> => {
+      await original.client.ready();
+      await original.migrate();
+      await original.backUp();
+      await original.migrate(added);
+      await original.restore('a');
+      return original.backUp();
+    };
+    const backup = await original.settle(prepare(), 3_600_000);
+    const world = new World(2, objects);
+    Object.assign(world.files, added);
+    const recover = async (): Promise<void> => {
+      await world.client.ready();
+      await sleep(world.backups.clock, 60_000);
+      for (const { command } of (await restoreBackup(world.backups, { backup })).attention)
+        await world.runCommand(command);
+      expect(await world.counters()).toEqual([1, 1]);
+    };
+    await world.settle(recover(), 3_600_000);
+  },
+);
+
+it(
+  'ends with the data of one run of all files, or asks, after any rollbacks and their commands',
+  FULL_SCALE_ONLY,
+  async () => {
+    const merge = (from: string, to: string): string =>
+      `INSERT INTO ${to} (_key, n) SELECT _key, n FROM ${from} ON CONFLICT DO UPDATE SET n = ${to}.n * 2 + excluded.n + 1;`;
+    const statement = fc.constantFrom(
+      ...['ab', 'ba'].flatMap(([one, other]) => [
+        increment(one),
+        `UPDATE ${one} SET n = n * 3 + 2 WHERE TRUE;`,
+        merge(one, other),
+        `CREATE KEYSPACE t; ${merge(one, 't')}${merge('t', other)} DROP KEYSPACE t;`,
+      ]),
+    );
+    const rollback = fc.record({
+      keyspace: fc.constantFrom('a', 'b', 'a', 'b', 'history'),
+      moment: fc.nat(),
+      isFollowed: fc.boolean(),
+    });
+    const some = <T>(item: fc.Arbitrary<T>, maxLength: number) => fc.array(item, { minLength: 1, maxLength });
+    let repaired = 0;
+    const property = fc.asyncProperty(some(some(statement, 2), 3), some(rollback, 4), (files, rollbacks) =>
+      World.test(async (world, first) => {
+        const backups = [first];
+        for (const [i, statements] of files.entries()) {
+          await world.migrate({ [`${i + 2}.sql`]: statements.join('') });
+          backups.push(await world.backUp());
+        }
+        const expected = await world.counters();
+        const commands: string[] = [];
+        for (const [i, { keyspace, moment, isFollowed }] of rollbacks.entries()) {
+          commands.push(await world.restore(keyspace, { backup: backups[moment % backups.length] }));
+          if (!isFollowed && i < rollbacks.length - 1) continue;
+          for (const command of commands.splice(0)) {
+            const count = await world
+              .runCommand(command)
+              .catch((error: unknown) => expect(error).toMatchObject(INCONSISTENT));
+            if (typeof count !== 'number') continue;
+            expect(await world.counters()).toEqual(expected);
+            repaired += count;
+          }
+          backups.push(await world.backUp());
+        }
+      })(),
+    );
+    await fc.assert(property, { numRuns: 30 });
+    expect(repaired).toBeGreaterThan(5);
+  },
 );

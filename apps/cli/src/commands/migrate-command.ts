@@ -26,6 +26,7 @@ interface MigrateOptions extends ConnectionOptions {
   readonly ifReplaced?: IfReplaced;
   readonly reapply?: readonly number[];
   readonly markApplied?: readonly number[];
+  readonly lastRestore?: number;
 }
 
 /** `migrate`: applies the numbered SQL files of a directory. */
@@ -44,6 +45,11 @@ export function addMigrateCommand(program: Command, output: Output): void {
       numbers,
     )
     .option('--mark-applied <numbers>', 'record these migrations as applied, without running them', numbers)
+    .option(
+      '--last-restore <revision>',
+      'ignore --reapply and --mark-applied after a later restore',
+      wholeNumber(0, Number.MAX_SAFE_INTEGER),
+    )
     .addOption(
       new Option(
         '--if-replaced <action>',
@@ -67,6 +73,7 @@ export function addMigrateCommand(program: Command, output: Output): void {
         ifReplaced: options.ifReplaced,
         reapply: options.reapply,
         markApplied: options.markApplied,
+        lastRestore: options.lastRestore,
         onEvent: (event) => printer.print(event),
       });
       if (applied === 0 && json !== true) output.line('nothing to apply');

@@ -8,7 +8,7 @@ import { type Effect, findPending, type MigrationRecord } from './history.ts';
 import type { Migration } from './migration-files.ts';
 import type { Step } from './migration-step.ts';
 import { type Decisions, findDoubtfulStep, listUndone, type PlannedRun, planRuns, toEffect } from './plan.ts';
-import { readRecords, RECORD_PREFIX } from './records.ts';
+import { findRestoredAfter, readRecords, RECORD_PREFIX } from './records.ts';
 import { stamp } from './restore-impact.ts';
 
 /** The default keyspace of the records and of the lock. */
@@ -78,8 +78,8 @@ export async function listMigrations(
   const states = new Map<number, MigrationState>();
   for (const { version, file } of migrations)
     states.set(version, { version, file, state: 'pending', appliedAt: undefined, progress: undefined });
-  for (const { record, impact } of assessments) {
-    if (impact === 'undone') continue;
+  for (const { record, impact, isUndone } of assessments) {
+    if (impact === 'undone' || (isUndone && !states.has(record.version))) continue;
     const { version, file, applied_at: appliedAt, begun } = record;
     const recorded = appliedAt === undefined ? 'partial' : 'applied';
     states.set(version, {
@@ -110,23 +110,36 @@ export async function migrate(
   migrations: readonly Migration[],
   options: MigrateOptions,
 ): Promise<number> {
-  const { keyspace, to = Number.POSITIVE_INFINITY, waitMs, onEvent } = options;
-  const listPending = async (): Promise<readonly PlannedRun[]> =>
-    planRuns(
-      migrations,
-      await readRecords(client, keyspace),
-      options,
-      new Date(options.wallMs()).toISOString(),
-    ).filter(({ migration }) => migration.version <= to);
-  if ((await listPending()).length === 0) return 0;
+  const { keyspace, to = Number.POSITIVE_INFINITY, waitMs, lastRestore, onEvent } = options;
+  const effects = migrations.flatMap(({ steps }) => steps.map(toEffect));
+  const used = new Set([keyspace, ...effects.flatMap((one) => [one.keyspace, ...(one.sources ?? [])])]);
+  const plan = async () => {
+    const history = await readRecords(client, keyspace);
+    const isOutdated =
+      lastRestore !== undefined && (await findRestoredAfter(client, used, lastRestore)) !== undefined;
+    const decisions = isOutdated ? { ...options, reapply: [], markApplied: [] } : options;
+    const runs = planRuns(migrations, history, decisions, new Date(options.wallMs()).toISOString());
+    return {
+      pending: runs.filter(({ migration }) => migration.version <= to),
+      restoredAt: history.restoredAt,
+    };
+  };
+  if ((await plan()).pending.length === 0) return 0;
   if ((await client.keyspaces.describe(keyspace)) === undefined) await client.keyspaces.create(keyspace);
   let lock = await client.tryLock(LOCK_NAME, { keyspace, ttlMs: LOCK_TTL_MS });
   if (lock === undefined) onEvent?.({ kind: 'waiting' });
   lock ??= await client.lock(LOCK_NAME, { keyspace, ttlMs: LOCK_TTL_MS, waitMs });
   try {
-    const pending = await listPending();
+    const { pending, restoredAt } = await plan();
+    const checkPlan = async (): Promise<void> => {
+      const restored = await findRestoredAfter(client, used, restoredAt);
+      if (restored === undefined) return;
+      const detail = `${restored} was restored during this run, which has stopped between two statements: run it again`;
+      throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+    };
     for (const planned of pending)
-      await new MigrationRun(client, planned.migration, lock, options).run(planned);
+      await new MigrationRun(client, planned.migration, lock, options).run(planned, checkPlan);
+    await checkPlan();
     return pending.length;
   } finally {
     // If the release fails, the lock expires.
@@ -153,7 +166,11 @@ class MigrationRun {
     this.#record = { version, file, done: [], effects: [], started_at: this.#now() };
   }
 
-  async run({ record, revision, isMarked = false }: PlannedRun): Promise<void> {
+  /** @param checkPlan throws if a restore has outdated the plan */
+  async run(
+    { record, revision, isMarked = false }: PlannedRun,
+    checkPlan: () => Promise<void>,
+  ): Promise<void> {
     const migration = this.#migration;
     this.#adopt(await this.#checkpoint.read());
     if (record !== undefined) {
@@ -163,6 +180,7 @@ class MigrationRun {
     }
     let changed = 0;
     for (const step of migration.steps.slice(this.#record.done.length)) {
+      await checkPlan();
       try {
         const kept = this.#record.kept?.[this.#record.done.length];
         if (kept === undefined && step.action.kind === 'change') changed += await this.#change(step);

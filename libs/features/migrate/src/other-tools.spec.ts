@@ -141,3 +141,15 @@ it('refuses a down file without its up file among pairs', () =>
   expect(() => parse({ '1-a-up.sql': UP, '1-a-down.sql': DOWN, '2-b-down.sql': DOWN })).toThrow(
     '2-b-down.sql',
   ));
+
+it.each([
+  ['1.sql', `-- migrate:up\n${UP};\n-- migrate:down\n-- This reverses the\n-- up migration\n${DOWN}`],
+  ['1.sql', `-- +goose Up\n${UP};\n-- +goose Down\n-- Up\n${DOWN}`],
+  ['1.sql', `-- Up Migration\n${UP};\n-- Down Migration\n-- This reverses the\n-- up migration\n${DOWN}`],
+  ['1.sql', `-- The down part\n${DELETE};\n-- The up part\n${update('SET n = 1')}`],
+  ['1.sql', `-- +goose Up\n-- up\n${INSERT};\n-- down\n${INSERT};`],
+  ['1.sql', `-- up\n${INSERT};\n-- down\n${INSERT};\n-- migrate:down`],
+  ['1.up.sql', `-- up\n${INSERT};\n-- down\n${INSERT};`],
+])('lets no prose begin or end a section of %s: %j', (file, text) =>
+  expect(() => parse({ [file]: text })).toThrow(/sql:\d: /),
+);

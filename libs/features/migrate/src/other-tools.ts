@@ -1,18 +1,23 @@
 /** The conventions of other migration tools. Each is understood or refused, because to SQL their directives are mere comments. */
 import { badRequest } from '@holdfast/wire';
 
-/**
- * The up markers of dbmate, goose, sql-migrate, node-pg-migrate, the npm package sqlite, and Play. They are matched against the
- * text of a comment.
- */
+/** The up markers of dbmate, goose, sql-migrate and Play. All patterns are matched against the text of a comment. */
 const UP =
-  /^(?:migrate:\s*up(?:\s+transaction:false)?|\+\s*goose\s+up|\+\s*migrate\s+up(?:\s+notransaction)?|up(?:\s+migration)?:?|!ups)$/i;
+  /^(?:migrate:\s*up(?:\s+transaction:false)?|\+\s*goose\s+up|\+\s*migrate\s+up(?:\s+notransaction)?|!ups)$/i;
+/**
+ * The up markers of node-pg-migrate and the npm package sqlite. They could be prose, so they count only before the first statement
+ * of a file that has no other convention, and their down section lasts to the end of the file.
+ */
+const PLAIN_UP = /^up(?:\s+migration)?:?$/i;
 /** The down markers of those tools, and of tern and MyBatis, which have no up marker. Nobody writes one of these as prose. */
 const DOWN =
   /^(?:(?:migrate:\s*|\+\s*(?:goose|migrate)\s+)down\b|!downs$|create above \/ drop below|\/\/\s*@undo\b)/i;
 /** After a statement, a comment with one of these words may head a section that undoes it. */
 const DOWN_WORD =
   /(?<![a-z])(?:(?:migrate)?down(?:s|grad\w*|migration)?|undo(?:es|ne|ing)?|rever[ts]\w*|roll(?:s|ed|ing)?\s?backs?|back(?:wards?|out)|teardown)(?![a-z])/i;
+const UP_WORD = /\bup\b/i;
+const MAY_END_SECTION =
+  'this comment may end a down section: write "-- migrate:down" and "-- migrate:up" if it does, and otherwise reword it';
 /** Directives that ask for what happens anyway. */
 const WITHOUT_EFFECT =
   /^(?:\+\s*(?:goose|migrate)\s+(?:statement(?:begin|end)|no transaction|envsub off)$|atlas:(?:nolint|txmode none))/i;
@@ -80,13 +85,14 @@ export function removeDownSections(file: string, source: string): UpSections {
   const refuse = (at: number, reason: string): Error =>
     badRequest(`${file}:${source.slice(0, at).split('\n').length}: ${reason}`);
   let [kept, keptUntil] = ['', 0];
-  let up: string | undefined;
+  let plainUp: string | undefined;
   let headingAt: number | undefined;
   let hasStatement = false;
   let hasInnerComment = false;
   let isDeclared = /\.up\.sql$/i.test(file);
   /** An up section can be empty, and have the marker of an unknown tool. */
   let mentionsUp = false;
+  let mentionsDown = false;
   const pieces = new RegExp(PIECE);
   for (let piece; (piece = pieces.exec(source)) !== null;) {
     const comment = piece.at(1) ?? piece.at(2);
@@ -105,49 +111,59 @@ export function removeDownSections(file: string, source: string): UpSections {
     const isRemark = (): boolean =>
       /^\w+$/.test(marker) &&
       source.slice(source.lastIndexOf('\n', piece.index) + 1, piece.index).trim() !== '';
-    if (UP.test(marker) && !isRemark()) {
-      if (up === undefined && hasStatement)
+    if (UP.test(marker) || (!isDeclared && PLAIN_UP.test(marker) && !isRemark())) {
+      if (!isDeclared && hasStatement)
         throw refuse(piece.index, 'statements come before this marker: move them below it');
-      [up, headingAt] = [marker, undefined];
+      [plainUp, headingAt] = [UP.test(marker) ? undefined : marker, undefined];
       // A plain `Up` can be paired with any heading, so it counts only together with its `Down`.
-      isDeclared ||= piece.at(1) !== undefined && !/^up/i.test(marker);
-    } else if (DOWN.test(marker) || (isCounterpart(marker, up) && !isRemark())) {
+      isDeclared ||= piece.at(1) !== undefined && plainUp === undefined;
+    } else if (DOWN.test(marker) || (isCounterpart(marker, plainUp) && !isRemark())) {
       if (piece.at(2) !== undefined || (!DOWN.test(marker) && followsProse(source, piece.index))) {
         // The marker may have been commented out together with its section, or be the end of a sentence.
         headingAt = piece.index;
         continue;
       }
-      const end = findUpMarker(source, pieces.lastIndex, refuse);
+      const end = findUpMarker(source, pieces.lastIndex, !DOWN.test(marker), refuse);
       kept += `${source.slice(keptUntil, piece.index)};${source.slice(piece.index, end).replaceAll(/[^\n]/g, '')}`;
       pieces.lastIndex = keptUntil = end;
       isDeclared = true;
     } else if (
-      (hasStatement || mentionsUp || /^\w+(?: migration)?:?$/i.test(marker)) &&
+      (hasStatement || mentionsUp || /^\w+(?: migrations?)?:?$/i.test(marker)) &&
       DOWN_WORD.test(marker) &&
       !isRemark()
     ) {
       headingAt = piece.index;
+    } else if (hasStatement && mentionsDown && !isDeclared && UP_WORD.test(marker) && !isRemark()) {
+      throw refuse(piece.index, MAY_END_SECTION);
     } else if (UNSUPPORTED.test(marker) && !WITHOUT_EFFECT.test(marker)) {
       throw refuse(
         piece.index,
         `"${marker}" is a directive of another tool that is not supported: remove it`,
       );
     }
-    mentionsUp ||= /\bup\b/i.test(marker);
+    mentionsUp ||= UP_WORD.test(marker);
+    mentionsDown ||= DOWN_WORD.test(marker);
   }
   return { source: kept + source.slice(keptUntil), isAmbiguous: hasInnerComment && !isDeclared };
 }
 
-/** The position of the next line with a marker of {@link UP}, or the end. */
-function findUpMarker(source: string, from: number, refuse: (at: number, reason: string) => Error): number {
+/**
+ * The position of the next line with a marker of {@link UP}, or the end.
+ *
+ * @param isPlain the down section has begun with plain words
+ */
+function findUpMarker(
+  source: string,
+  from: number,
+  isPlain: boolean,
+  refuse: (at: number, reason: string) => Error,
+): number {
   for (const line of source.slice(from).matchAll(COMMENT_LINE)) {
-    const marker = toMarker(line[1]);
-    if (UP.test(marker)) return from + line.index;
-    if (/^up\b/i.test(marker))
-      throw refuse(
-        from + line.index,
-        'this comment may end the down section: write "-- migrate:up" if it does, and otherwise reword it',
-      );
+    const [marker, at] = [toMarker(line[1]), from + line.index];
+    if (isPlain && (UP.test(marker) || DOWN.test(marker)))
+      throw refuse(at, 'this file also has "Up" and "Down" as markers: keep one kind, and reword the other');
+    if (UP.test(marker)) return at;
+    if (/^up\b/i.test(marker)) throw refuse(at, MAY_END_SECTION);
   }
   return source.length;
 }
@@ -157,14 +173,14 @@ function isCounterpart(marker: string, up: string | undefined): boolean {
   return marker.toLowerCase() === up?.toLowerCase().replace(/^up/, 'down');
 }
 
-/** Whether the line before this position is a comment with words, other than a marker of {@link UP}. */
+/** Whether the line before this position is a comment with words, other than a marker of {@link PLAIN_UP}. */
 function followsProse(source: string, at: number): boolean {
   const line =
     source
       .slice(Math.max(0, at - MARKER_CHARS_MAX), at)
       .split('\n')
       .at(-2) ?? '';
-  return /^\s*--.*\w/.test(line) && !UP.test(toMarker(line));
+  return /^\s*--.*\w/.test(line) && !PLAIN_UP.test(toMarker(line));
 }
 
 function toMarker(comment: string): string {

@@ -16,6 +16,8 @@ export interface Decisions {
   readonly reapply?: readonly number[] | undefined;
   /** The numbers of migrations that are recorded as completely applied, without running any statement. */
   readonly markApplied?: readonly number[] | undefined;
+  /** `reapply` and `markApplied` hold only if no keyspace of the migrations or their records was restored after this revision. */
+  readonly lastRestore?: number | undefined;
 }
 
 /** A migration that has to run, or to be marked as applied. */
@@ -30,7 +32,7 @@ export interface PlannedRun {
 
 /** The numbers of the migrations that restores have undone completely. */
 export function listUndone(assessments: readonly Assessment[]): ReadonlySet<number> {
-  return new Set(assessments.filter(({ impact }) => impact === 'undone').map(({ record }) => record.version));
+  return new Set(assessments.filter(({ isUndone }) => isUndone).map(({ record }) => record.version));
 }
 
 /**
@@ -98,7 +100,7 @@ export function planRuns(
     const verb =
       found.impact === 'split'
         ? 'has undone only these statements'
-        : 'may have undone these statements, which are not known to be safe to repeat';
+        : 'may have undone these statements or changed what they have read, and they are not known to be safe to repeat';
     throw undecidedError(
       `${file}: a restore ${verb}: ${places}. Run them again with --reapply ${[...reapply, version].join()}, or ${alternative}`,
     );
@@ -120,7 +122,7 @@ export function findDoubtfulStep(
 ): Step | undefined {
   const { done = [] } = found?.record ?? {};
   return steps
-    .slice(found?.impact === 'undone' ? 0 : done.length)
+    .slice(found?.isUndone === true ? 0 : done.length)
     .find(({ action }) => isInDoubt(undecided, action.keyspace, found?.record));
 }
 

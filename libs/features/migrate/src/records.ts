@@ -44,6 +44,18 @@ export interface RecordState {
   readonly keyspaces: readonly string[];
 }
 
+/** One of these keyspaces that was restored after the revision, if there is any. */
+export async function findRestoredAfter(
+  client: Client,
+  names: ReadonlySet<string>,
+  revision: number,
+): Promise<string | undefined> {
+  const all = await client.keyspaces.list();
+  return all.find(
+    ({ name, restores = [] }) => names.has(name) && restores.some(({ until }) => until > revision),
+  )?.name;
+}
+
 /** The records of a keyspace, each with what restores have done to its migration. */
 export async function readRecords(client: Client, keyspace: string): Promise<History> {
   return toHistory(client, keyspace, await readRows(client, keyspace));

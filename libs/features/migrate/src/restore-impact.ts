@@ -11,6 +11,8 @@ export type Impact = 'intact' | 'undone' | 'split' | 'mixed';
 export interface Assessment {
   readonly record: MigrationRecord;
   readonly impact: Impact;
+  /** Nothing of it is left, even if it is not safe to repeat, so its file can be edited or removed. */
+  readonly isUndone: boolean;
   /** The positions of the statements that no restore has touched. */
   readonly intact: readonly number[];
 }
@@ -73,7 +75,8 @@ export function findAheadOfRecords(
 }
 
 /**
- * Compares the revisions of each statement with the restores of its keyspace.
+ * Compares the revisions of each statement with the restores of the keyspaces that it has written and read. A repetition is safe only
+ * if its result is that of running all files once, in order, on the restored data.
  *
  * @param records with all revisions filled in
  * @param restores by the names of the keyspaces
@@ -91,32 +94,69 @@ export function assess(
           effect,
           (restores.get(effect.keyspace) ?? []).filter(({ until }) => until > accepted),
         );
-  return records.map((record) => {
-    const { version, effects, earlier = [], kept = {} } = record;
-    const affected = effects.filter((effect) => judgeIn(record, effect) !== 'intact');
-
-    if (affected.length === 0) return { record, impact: 'intact', intact: [...effects.keys()] };
-    const intact = [...effects.keys()].filter(
-      (i) => !affected.includes(effects[i]) && !isTemporary(effects[i].keyspace, effects),
-    );
-    // A statement whose source has been migrated further would now copy other rows.
-    const hasChangedSource = ({ sources = [] }: Effect, position: number): boolean =>
-      !intact.includes(position) &&
-      (intact.some((i) => i > position && sources.includes(effects[i].keyspace)) ||
-        records.some(
-          (later) =>
-            later.version > version &&
-            later.effects.some((one) => sources.includes(one.keyspace) && judgeIn(later, one) !== 'undone'),
-        ));
+  const judged = records.map((record) => ({
+    record,
+    statements: listLasting(record.effects).map((one) => {
+      const ofTarget = judgeIn(record, one);
+      // A copy that outlasts the state of its source lacks the rows that the restore has brought back.
+      const isOutdated =
+        ofTarget === 'intact' &&
+        one.sources.some((keyspace) => judgeIn(record, { ...one, keyspace }) !== 'intact');
+      return { ...one, impact: isOutdated ? 'mixed' : ofTarget } as const;
+    }),
+  }));
+  const overtaken = findOvertaken(judged.flatMap(({ statements }) => statements));
+  return judged.map(({ record, statements }) => {
+    const { effects, earlier = [], kept = {} } = record;
+    const affected = statements.filter(({ impact }) => impact !== 'intact');
+    if (affected.length === 0)
+      return { record, impact: 'intact', isUndone: false, intact: [...effects.keys()] };
+    const intact = statements.filter(({ impact }) => impact === 'intact').map(({ position }) => position);
     const isRevived = (one: Effect): boolean =>
       affected.some(({ keyspace }) => keyspace === one.keyspace) && judgeIn(record, one) !== 'undone';
+    const areUndone = affected.every(({ impact }) => impact === 'undone') && !earlier.some(isRevived);
     const isRepeatable =
-      affected.every((one) => judgeIn(record, one) === 'undone') &&
-      !earlier.some(isRevived) &&
-      !effects.some(hasChangedSource);
-    const isWhole = intact.length === 0 && Object.keys(kept).length === 0;
-    return { record, impact: isRepeatable ? (isWhole ? 'undone' : 'split') : 'mixed', intact };
+      areUndone &&
+      affected.every((one) => !overtaken.has(one) && one.sources.every((name) => restores.has(name)));
+    const isUndone = areUndone && intact.length === 0 && Object.keys(kept).length === 0;
+    return { record, impact: isRepeatable ? (isUndone ? 'undone' : 'split') : 'mixed', isUndone, intact };
   });
+}
+
+/** A statement that has written to a keyspace which outlasts its migration. */
+interface LastingEffect extends Effect {
+  readonly position: number;
+  /** Includes the keyspaces whose rows can have reached it through temporary ones. */
+  readonly sources: readonly string[];
+}
+
+function listLasting(effects: readonly Effect[]): readonly LastingEffect[] {
+  const names = new Set(effects.map(({ keyspace }) => keyspace));
+  const temporary = new Map(
+    [...names].filter((name) => isTemporary(name, effects)).map((name) => [name, new Set<string>()]),
+  );
+  return effects.flatMap((effect, position) => {
+    const sources = (effect.sources ?? []).flatMap((name) => [...(temporary.get(name) ?? [name])]);
+    for (const name of sources) temporary.get(effect.keyspace)?.add(name);
+    return temporary.has(effect.keyspace) ? [] : { ...effect, position, sources };
+  });
+}
+
+/** The statements that conflict with a later one which is still in effect: one of the two writes a keyspace that the other uses. */
+function findOvertaken(
+  statements: readonly (LastingEffect & { readonly impact: Impact })[],
+): ReadonlySet<Effect> {
+  const [written, read] = [new Set<string>(), new Set<string>()];
+  const overtaken = new Set<Effect>();
+  for (const statement of statements.toReversed()) {
+    const { keyspace, sources, impact } = statement;
+    if (read.has(keyspace) || [keyspace, ...sources].some((name) => written.has(name)))
+      overtaken.add(statement);
+    if (impact === 'undone') continue;
+    written.add(keyspace);
+    for (const name of sources) read.add(name);
+  }
+  return overtaken;
 }
 
 function judge(

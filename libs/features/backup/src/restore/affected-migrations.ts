@@ -11,21 +11,26 @@ const KEYSPACES_AT_ONCE = 32;
  * The migrations that restores have undone, completely or in part. Any strong keyspace can have records of migrations, so this costs one
  * short scan of each.
  *
- * @param restored the keyspace that was restored, and the records that it had before
+ * @param restored the keyspace that was restored, and the records that it had before; undefined for the whole cluster
  */
 export async function listAffectedMigrations(
   world: BackupWorld,
-  restored: { readonly name: string; readonly records: readonly RecordState[] },
+  restored: { readonly name: string; readonly records: readonly RecordState[] } | undefined,
   signal: AbortSignalLike | undefined,
 ): Promise<readonly Attention[]> {
   const all = await retrying(world, signal, (options) => world.client.keyspaces.list(options));
   const names = all
     .filter(({ replication, staging }) => replication === 'raft' && staging === undefined)
     .map(({ name }) => name);
+  const lastRestore = all.reduce((latest, { restores }) => Math.max(latest, restores?.at(-1)?.until ?? 0), 0);
+  if (restored === undefined && lastRestore === 0) return [];
   const found = new Map<string, readonly Attention[]>();
   await each(names, KEYSPACES_AT_ONCE, async (name) => {
     const records = await retrying(world, signal, () => inspectRecords(world.client, name));
-    found.set(name, toAttention(name, records, name === restored.name ? restored.records : undefined));
+    found.set(
+      name,
+      toAttention(name, records, name === restored?.name ? restored.records : undefined, lastRestore),
+    );
   });
   return names.flatMap((name) => found.get(name) ?? []);
 }
@@ -35,6 +40,7 @@ function toAttention(
   keyspace: string,
   records: readonly RecordState[],
   before: readonly RecordState[] | undefined,
+  lastRestore: number,
 ): readonly Attention[] {
   const isApplied = ({ impact, isComplete }: RecordState): boolean => impact === 'intact' && isComplete;
   const isElsewhere = (name: string): boolean => name !== keyspace;
@@ -54,13 +60,13 @@ function toAttention(
     [having('split'), 'Undone in only some statements:', 'The command repeats those.'],
     [
       having('mixed'),
-      'Possibly undone, for all or a part of the data:',
+      'Affected, and not known to be safe to repeat:',
       'Look at the data, and add each number to the command: with --reapply to run it for all rows, or with --mark-applied to leave them as they are.',
     ],
     [
       forgotten,
       'Still in effect, but no longer recorded:',
-      'If you roll their keyspaces back too, do not mark them as applied.',
+      'The command records them, unless another restore comes first.',
     ],
   ] as const;
   const toNumbers = (some: readonly RecordState[]) => some.map(({ version }) => version).join() || undefined;
@@ -74,15 +80,17 @@ function toAttention(
     problem.push(
       'Migrations that the restored records lack stop the command until you name them with --reapply or --mark-applied.',
     );
+  const [reapply, markApplied] = [[...having('split'), ...repeated], forgotten].map(toNumbers);
   return [
     {
       kind: 'migration',
       problem: `The migrations that are recorded in ${keyspace} can differ from the data. ${problem.join(' ')} Use the directory and the token of their application.`,
-      // Operators run this as it is, so it decides only what the revisions prove.
+      // Operators run this as it is, so it decides only what the revisions prove, and only until the next restore.
       command: formatCommand('holdfast migrate', [], {
         keyspace: keyspace === MIGRATIONS_KEYSPACE ? undefined : keyspace,
-        reapply: toNumbers([...having('split'), ...repeated]),
-        'mark-applied': toNumbers(forgotten),
+        reapply,
+        'mark-applied': markApplied,
+        'last-restore': (reapply ?? markApplied) && lastRestore,
       }),
     },
   ];

@@ -39,6 +39,9 @@ export async function finishCluster(
       problem: `The statement of the job ${id} was unfinished, and jobs are not restored. Restrict it to the rows that it has not changed, and then remove the comment sign.`,
       command: `# ${formatCommand('holdfast job start statement', [`query=${query}`])}`,
     })),
+    ...(await listAffectedMigrations(world, undefined, signal).catch(
+      unchecked('Migrations', 'holdfast migrate --dry-run'),
+    )),
     ...(await checkFeeds().catch(unchecked('Feeds and streams', 'holdfast feed list'))),
   ];
 }

@@ -36,6 +36,7 @@ const OPTIONS: readonly string[] = [
   'ifReplaced',
   'reapply',
   'markApplied',
+  'lastRestore',
   'onEvent',
 ] satisfies (keyof MigrateOptions)[];
 

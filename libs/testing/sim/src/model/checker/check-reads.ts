@@ -44,10 +44,15 @@ export function checkRead(timeline: Timeline, entry: Entry<ReadObservation>): vo
     }
   }
   const { at, predicted = [] } = closest ?? {};
+  const first = actual.findIndex((line, i) => line !== predicted[i]);
   throw violation(`wrong-${read.kind}`, 'No state that the read may show gives its answer.', {
     request,
     'closest revision': at,
     'rows returned and predicted': [actual.length, predicted.length],
+    ...(closest?.distance === 0 && {
+      'returned out of order': actual.slice(first, first + DIFFERENCES_MAX).map(parse),
+      'predicted in their place': predicted.slice(first, first + DIFFERENCES_MAX).map(parse),
+    }),
     missing: without(predicted, actual).slice(0, DIFFERENCES_MAX).map(parse),
     unexpected: without(actual, predicted).slice(0, DIFFERENCES_MAX).map(parse),
   });

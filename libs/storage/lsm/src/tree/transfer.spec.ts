@@ -26,6 +26,31 @@ describe('replacing a range', () => {
     await tree.close();
   });
 
+  it.each([[['a', 'b']], [['a']]])(
+    'keeps the later of two writes with one revision, if its table has %j',
+    async (keys) => {
+      const settings = {
+        disk: new SimDisk({ seed: 1 }),
+        directory: '/t',
+        options: { manualCompaction: true },
+      };
+      let tree = await Tree.open(settings);
+      for (const [value, written] of Object.entries({ old: ['a', 'b'], new: keys })) {
+        const batch = new WriteBatch();
+        for (const key of written) batch.put(utf8(key), 1, utf8(value));
+        tree.apply(batch);
+        await tree.flush();
+      }
+      await tree.ingest([], { replace: [{ start: utf8('b'), end: utf8('c') }] });
+      expect((await tree.get(utf8('a')))?.value).toEqual(utf8('new'));
+      await tree.close();
+      tree = await Tree.open(settings);
+      await tree.compactRange(undefined, undefined);
+      expect((await tree.get(utf8('a')))?.value).toEqual(utf8('new'));
+      await tree.close();
+    },
+  );
+
   it('that fails leaves no files behind and changes nothing', async () => {
     const disk = new SimDisk({ seed: 2 });
     const options = { manualCompaction: true, tableBytes: 1_024, blockBytes: 128 };

@@ -16,7 +16,7 @@ import { TableReader } from '../table/table-reader.ts';
 import { verifyTable } from '../table/verify-table.ts';
 import { spansWithout } from '../version/damaged-spans.ts';
 import { coveringRevision, type RangeTombstone } from '../version/range-tombstones.ts';
-import type { VersionEdit, VersionSet } from '../version/version-set.ts';
+import type { AddedTable, VersionEdit, VersionSet } from '../version/version-set.ts';
 import { removeTables } from './remove-tables.ts';
 import { codecOfLevel, type ResolvedOptions } from './options.ts';
 import { type Horizon, NO_HORIZON } from '../version/horizon.ts';
@@ -221,7 +221,7 @@ async function verifiedMeta(
 
 interface Excised {
   readonly removed: readonly number[];
-  readonly added: readonly { readonly level: number; readonly meta: TableMeta }[];
+  readonly added: readonly AddedTable[];
 }
 
 const NOTHING_EXCISED: Excised = { removed: [], added: [] };
@@ -232,13 +232,14 @@ const NOTHING_EXCISED: Excised = { removed: [], added: [] };
  */
 async function excise(world: NumberingWorld, intervals: readonly KeyInterval[]): Promise<Excised> {
   const removed: number[] = [];
-  const added: { readonly level: number; readonly meta: TableMeta }[] = [];
+  const added: AddedTable[] = [];
   for (const [level, tables] of world.versions.current.levels.entries()) {
     for (const { meta } of tables) {
       if (!intervals.some((interval) => touches(meta, interval))) continue;
       removed.push(meta.number);
       if (intervals.some((interval) => liesInside(meta, interval))) continue;
-      for (const rest of await writeWithout(world, meta, level, intervals)) added.push({ level, meta: rest });
+      for (const rest of await writeWithout(world, meta, level, intervals))
+        added.push({ level, meta: rest, partOf: meta.number });
     }
   }
   return { removed, added };

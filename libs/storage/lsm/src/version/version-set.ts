@@ -9,9 +9,17 @@ import type { RangeTombstone } from './range-tombstones.ts';
 import { Version } from './version.ts';
 import { higherHorizon, type Horizon, NO_HORIZON } from './horizon.ts';
 
+/** A table that an edit adds. In level 0, it is newer than all tables before it, unless it is a part of one. */
+export interface AddedTable {
+  readonly level: number;
+  readonly meta: TableMeta;
+  /** The number of the removed table of the same level that this one was rewritten from, and whose position it takes. */
+  readonly partOf?: number;
+}
+
 /** A change of a tree, applied completely or not at all. */
 export interface VersionEdit {
-  readonly added?: readonly { readonly level: number; readonly meta: TableMeta }[];
+  readonly added?: readonly AddedTable[];
   /** Numbers of removed tables. */
   readonly removed?: readonly number[];
   /** An empty mark removes the mark of its group. */
@@ -110,14 +118,17 @@ export class VersionSet {
 
   async #install(edit: VersionEdit, onInstalled: () => void): Promise<void> {
     const removed = new Set(edit.removed);
-    const levels = this.#current.levels.map((level) =>
-      level.filter(({ meta }) => !removed.delete(meta.number)),
-    );
-    assert(removed.size === 0, 'an edit removes tables that exist');
-    for (const { level, meta } of edit.added ?? []) {
-      const existing = this.table(meta.number);
-      levels[level]!.push(existing ?? new Table(meta));
+    const extended = this.#current.levels.map((level) => [...level]);
+    // The order of level 0 decides between two writes with the same key and revision.
+    for (const { level, meta, partOf } of edit.added ?? []) {
+      const tables = extended[level]!;
+      const at = partOf === undefined ? 0 : tables.findIndex((one) => one.meta.number === partOf);
+      assert(at >= 0, 'a rewritten table stays in its level');
+      tables.splice(at, 0, this.table(meta.number) ?? new Table(meta));
     }
+    // A moved table is removed once, from the upper of its two levels.
+    const levels = extended.map((level) => level.filter(({ meta }) => !removed.delete(meta.number)));
+    assert(removed.size === 0, 'an edit removes tables that exist');
     sortLevels(levels);
     const removedTombstones = new Set(edit.removedTombstones);
     const rangeTombstones = [
@@ -201,7 +212,6 @@ function isBeforeRename(error: unknown): boolean {
 }
 
 function sortLevels(levels: Table[][]): void {
-  levels[0]!.sort((a, b) => b.meta.number - a.meta.number);
   for (const level of levels.slice(1)) {
     level.sort((a, b) => {
       const x = a.meta.smallestKey;

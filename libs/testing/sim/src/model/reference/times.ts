@@ -44,10 +44,10 @@ export function operandToSql(operand: string, keyspace: KeyspaceName): string {
   return operand === 'due' && KEYSPACES[keyspace].schema === undefined ? 'due::timestamptz' : operand;
 }
 
-/** The position of a document in the order of an operand; -2 if the field is missing, and -1 if it is null or not a time. */
+/** The position of a document in the order of an operand; -2 if the field is missing or null, and -1 if it is not a time. */
 export function rankOf(operand: DatedOperand, { due, label }: Partial<Document>): number {
   const text = operand === 'due' ? due : label;
-  return text === undefined ? -2 : rankOfText(operand, text ?? '');
+  return typeof text === 'string' ? rankOfText(operand, text) : -2;
 }
 
 function rankOfText(operand: DatedOperand, text: string): number {

@@ -59,11 +59,11 @@ class World extends BackupCluster {
   }
 
   /** Runs a printed command. */
-  runCommand(command: string): Promise<number> {
+  runCommand(command: string, to?: number): Promise<number> {
     const [reapply, markApplied, lastRestore] = ['reapply', 'mark-applied', 'last-restore'].map((name) =>
       new RegExp(`--${name} (\\S+)`).exec(command)?.[1].split(',').map(Number),
     );
-    return this.migrate({}, { reapply, markApplied, lastRestore: lastRestore?.[0] });
+    return this.migrate({}, { to, reapply, markApplied, lastRestore: lastRestore?.[0] });
   }
 
   async states(): Promise<string> {
@@ -300,6 +300,7 @@ it(
 
 const copy = (from: string, to: string): string =>
   `INSERT INTO ${to} (_key, n) SELECT 'of-' || _key, n FROM ${from};`;
+const [CREATE, DROP] = ['CREATE KEYSPACE t;', 'DROP KEYSPACE t;'];
 const CLEAR = 'DELETE FROM a WHERE TRUE;';
 
 it.each<[string, Record<string, string>]>([
@@ -416,12 +417,14 @@ it(
   async () => {
     const merge = (from: string, to: string): string =>
       `INSERT INTO ${to} (_key, n) SELECT _key, n FROM ${from} ON CONFLICT DO UPDATE SET n = ${to}.n * 2 + excluded.n + 1;`;
-    const statement = fc.constantFrom(
+    const steps = fc.constantFrom(
       ...['ab', 'ba'].flatMap(([one, other]) => [
-        increment(one),
-        `UPDATE ${one} SET n = n * 3 + 2 WHERE TRUE;`,
-        merge(one, other),
-        `CREATE KEYSPACE t; ${merge(one, 't')}${merge('t', other)} DROP KEYSPACE t;`,
+        [increment(one)],
+        [`UPDATE ${one} SET n = n * 3 + 2 WHERE TRUE;`],
+        [merge(one, other)],
+        ...[one, other].flatMap((to) =>
+          [one, 't'].map((changed) => [CREATE, merge(one, 't'), increment(changed), merge('t', to), DROP]),
+        ),
       ]),
     );
     const rollback = fc.record({
@@ -430,8 +433,11 @@ it(
       isFollowed: fc.boolean(),
     });
     const some = <T>(item: fc.Arbitrary<T>, maxLength: number) => fc.array(item, { minLength: 1, maxLength });
+    const directory = fc
+      .tuple(some(steps, 3), fc.integer({ min: 1, max: 7 }))
+      .map(([groups, size]) => [...Map.groupBy(groups.flat(), (_, i) => Math.floor(i / size)).values()]);
     let repaired = 0;
-    const property = fc.asyncProperty(some(some(statement, 2), 3), some(rollback, 4), (files, rollbacks) =>
+    const property = fc.asyncProperty(directory, some(rollback, 4), (files, rollbacks) =>
       World.test(async (world, first) => {
         const backups = [first];
         for (const [i, statements] of files.entries()) {
@@ -444,6 +450,8 @@ it(
           commands.push(await world.restore(keyspace, { backup: backups[moment % backups.length] }));
           if (!isFollowed && i < rollbacks.length - 1) continue;
           for (const command of commands.splice(0)) {
+            // An interrupted run must leave a state from which the next one continues.
+            if (moment % 2 === 1) await world.runCommand(command, 2 + (moment % 5)).catch(() => undefined);
             const count = await world
               .runCommand(command)
               .catch((error: unknown) => expect(error).toMatchObject(INCONSISTENT));
@@ -458,4 +466,44 @@ it(
     await fc.assert(property, { numRuns: 30 });
     expect(repaired).toBeGreaterThan(5);
   },
+);
+
+const REKEY = CREATE + copy('a', 't') + CLEAR + copy('t', 'a');
+
+it.each([
+  ['its source was cleared', 'b', [CREATE + copy('a', 't') + CLEAR + copy('t', 'b') + DROP], 'a'],
+  ['its temporary name is in use', 'a', [REKEY + DROP, CREATE + copy('b', 't')], 't'],
+  ['its target has changed', 'a', [copy('a', 'b'), increment('b')], 'b'],
+])('refuses even a requested repetition of a copy if %s', FULL_SCALE_ONLY, (_, restored, files, obstacle) =>
+  World.test(async (world) => {
+    await world.migrate(Object.fromEntries(files.map((text, i) => [`${i + 2}.sql`, text])));
+    expect(await world.restore(restored)).toBe(UNDECIDED);
+    await expect(world.migrate({}, { reapply: [2] })).rejects.toThrow(`later changes: ${obstacle}.`);
+  })(),
+);
+
+it(
+  'repeats a change through a temporary keyspace that a later file drops',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    await world.migrate({ '2.sql': REKEY, '3.sql': DROP });
+    await world.restore('a');
+    expect([await world.migrate({}, { to: 2 }), await world.migrate()]).toEqual([1, 1]);
+    expect(await world.runCommand(await world.restore('a'))).toBe(2);
+    expect(await world.client.keyspace('a').get('of-of-k')).toBeDefined();
+    expect(await world.client.keyspaces.describe('t')).toBeUndefined();
+  }),
+);
+
+it(
+  'asks about the deletion that follows a copy, and repeats both once the copy is deleted',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    await world.migrate({ '2.sql': CREATE + copy('a', 't'), '3.sql': CLEAR });
+    await world.restore('a');
+    await expect(world.migrate({}, { markApplied: [2] })).rejects.toThrow('3.sql');
+    await world.client.keyspaces.delete('t');
+    expect(await world.migrate()).toBe(2);
+    expect(await world.client.keyspace('t').count()).toBe(1);
+  }),
 );

@@ -87,7 +87,7 @@ function parseFile(file: string, files: MigrationFiles): readonly Step[] {
   const reversal = isAmbiguous ? findReversal(steps) : undefined;
   if (reversal !== undefined)
     throw badRequest(
-      `${file}:${reversal.later.line}: this statement could undo the one in line ${reversal.earlier.line}, and a comment could mark it as a down section. If so, write "-- migrate:down" before it; otherwise begin the file with "-- migrate:up"`,
+      `${file}:${reversal.later.line}: this statement could undo the one in line ${reversal.earlier.line}, and a comment could mark it as a down section. If so, write "-- migrate:down" before it; otherwise begin the file with "-- migrate:up", and keep words such as "down" out of its comments`,
     );
   return steps;
 }

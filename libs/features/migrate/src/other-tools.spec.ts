@@ -149,7 +149,17 @@ it.each([
   ['1.sql', `-- The down part\n${DELETE};\n-- The up part\n${update('SET n = 1')}`],
   ['1.sql', `-- +goose Up\n-- up\n${INSERT};\n-- down\n${INSERT};`],
   ['1.sql', `-- up\n${INSERT};\n-- down\n${INSERT};\n-- migrate:down`],
+  ['1.sql', `-- +mig Down\n${DELETE}`],
+  ['1.sql', `-- +goose Up\n${UP};\n-- +goose Up\n${DOWN}`],
+  ['1.sql', `-- migrate:up\n${UP};\n-- To roll this back, or to undo it:\n${DOWN}`],
   ['1.up.sql', `-- up\n${INSERT};\n-- down\n${INSERT};`],
 ])('lets no prose begin or end a section of %s: %j', (file, text) =>
   expect(() => parse({ [file]: text })).toThrow(/sql:\d: /),
 );
+
+it.each([
+  `-- DropIndex\nDROP INDEX n ON a;\n-- CreateIndex\nCREATE INDEX n ON a (n);`,
+  `DROP INDEX n ON a;--> statement-breakpoint\nCREATE INDEX n ON a (n);`,
+  `${DELETE};\n${INSERT}, -- the default\n('l', 2);\n-- That is all.`,
+  `-- migrate:up\n${INSERT};\n-- Round prices down to whole cents\n${update('SET n = 1')}`,
+])('accepts the ordinary comments of %j', (text) => expect(parse({ '1.sql': text })).toHaveLength(2));

@@ -15,9 +15,13 @@ const DOWN =
 /** After a statement, a comment with one of these words may head a section that undoes it. */
 const DOWN_WORD =
   /(?<![a-z])(?:(?:migrate)?down(?:s|grad\w*|migration)?|undo(?:es|ne|ing)?|rever[ts]\w*|roll(?:s|ed|ing)?\s?backs?|back(?:wards?|out)|teardown)(?![a-z])/i;
+/** A comment that is too short for a sentence. */
+const TITLE = /^(?:\+\w+ )?\S+(?: migrations?:?)?$/i;
 const UP_WORD = /\bup\b/i;
 const MAY_END_SECTION =
   'this comment may end a down section: write "-- migrate:down" and "-- migrate:up" if it does, and otherwise reword it';
+/** The comments that Drizzle and Prisma write between statements. */
+const GENERATED = /^(?:> statement-breakpoint|(?:Create|Drop|Alter)(?:Index|Table))$/;
 /** Directives that ask for what happens anyway. */
 const WITHOUT_EFFECT =
   /^(?:\+\s*(?:goose|migrate)\s+(?:statement(?:begin|end)|no transaction|envsub off)$|atlas:(?:nolint|txmode none))/i;
@@ -70,8 +74,8 @@ export interface UpSections {
   /** Has the same lines as the file. */
   readonly source: string;
   /**
-   * A comment follows the beginning of the first statement, and neither the name of the file nor a known directive says which
-   * statements are to be applied. Whatever its words are, that comment could mark a down section.
+   * A comment could mark a down section: it has a word such as "undo", or it stands between two statements, and neither the name of
+   * the file nor a known directive says which of them are to be applied.
    */
   readonly isAmbiguous: boolean;
 }
@@ -88,7 +92,12 @@ export function removeDownSections(file: string, source: string): UpSections {
   let plainUp: string | undefined;
   let headingAt: number | undefined;
   let hasStatement = false;
-  let hasInnerComment = false;
+  let isInStatement = false;
+  /** A comment has followed the end of a statement. */
+  let hasGap = false;
+  let hasHeading = false;
+  let hasInnerDownWord = false;
+  let isInUpSection = false;
   let isDeclared = /\.up\.sql$/i.test(file);
   /** An up section can be empty, and have the marker of an unknown tool. */
   let mentionsUp = false;
@@ -103,17 +112,20 @@ export function removeDownSections(file: string, source: string): UpSections {
           'the statements after this comment may undo the migration: write "-- migrate:down" if they do, and otherwise reword it',
         );
       hasStatement = true;
+      hasHeading ||= hasGap;
+      isInStatement = piece[0] !== ';';
       continue;
     }
-    hasInnerComment ||= hasStatement;
     const marker = toMarker(comment);
+    hasGap ||= hasStatement && !isInStatement && !GENERATED.test(marker);
     // A remark at the end of a line, as in `SET status = 0 -- down`, is no heading.
     const isRemark = (): boolean =>
       /^\w+$/.test(marker) &&
       source.slice(source.lastIndexOf('\n', piece.index) + 1, piece.index).trim() !== '';
     if (UP.test(marker) || (!isDeclared && PLAIN_UP.test(marker) && !isRemark())) {
-      if (!isDeclared && hasStatement)
+      if (hasStatement && (isInUpSection || !isDeclared))
         throw refuse(piece.index, 'statements come before this marker: move them below it');
+      isInUpSection = true;
       [plainUp, headingAt] = [UP.test(marker) ? undefined : marker, undefined];
       // A plain `Up` can be paired with any heading, so it counts only together with its `Down`.
       isDeclared ||= piece.at(1) !== undefined && plainUp === undefined;
@@ -126,13 +138,11 @@ export function removeDownSections(file: string, source: string): UpSections {
       const end = findUpMarker(source, pieces.lastIndex, !DOWN.test(marker), refuse);
       kept += `${source.slice(keptUntil, piece.index)};${source.slice(piece.index, end).replaceAll(/[^\n]/g, '')}`;
       pieces.lastIndex = keptUntil = end;
-      isDeclared = true;
-    } else if (
-      (hasStatement || mentionsUp || /^\w+(?: migrations?)?:?$/i.test(marker)) &&
-      DOWN_WORD.test(marker) &&
-      !isRemark()
-    ) {
-      headingAt = piece.index;
+      [isDeclared, isInUpSection] = [true, false];
+    } else if (DOWN_WORD.test(marker) && (hasStatement || mentionsUp || TITLE.test(marker))) {
+      // Under a declaration, a sentence is probably prose, so its statements decide.
+      if (isRemark() || (isDeclared && !TITLE.test(marker))) hasInnerDownWord ||= hasStatement;
+      else headingAt = piece.index;
     } else if (hasStatement && mentionsDown && !isDeclared && UP_WORD.test(marker) && !isRemark()) {
       throw refuse(piece.index, MAY_END_SECTION);
     } else if (UNSUPPORTED.test(marker) && !WITHOUT_EFFECT.test(marker)) {
@@ -144,7 +154,10 @@ export function removeDownSections(file: string, source: string): UpSections {
     mentionsUp ||= UP_WORD.test(marker);
     mentionsDown ||= DOWN_WORD.test(marker);
   }
-  return { source: kept + source.slice(keptUntil), isAmbiguous: hasInnerComment && !isDeclared };
+  return {
+    source: kept + source.slice(keptUntil),
+    isAmbiguous: hasInnerDownWord || (hasHeading && !isDeclared),
+  };
 }
 
 /**

@@ -43,7 +43,7 @@ export function listUndone(assessments: readonly Assessment[]): ReadonlySet<numb
  */
 export function planRuns(
   migrations: readonly Migration[],
-  { assessments, revisions, restoredAt, undecided }: History,
+  { assessments, revisions, restoredAt, undecided, keyspaces }: History,
   { acceptsEdit = false, ifReplaced, reapply = [], markApplied = [] }: Decisions,
   now: string,
 ): readonly PlannedRun[] {
@@ -67,6 +67,10 @@ export function planRuns(
     if (isIntact && !pending.includes(migration)) return [];
     if (markApplied.includes(version))
       return { ...run, record: { ...toMarked(migration, found, now), accepted: restoredAt }, isMarked: true };
+    if (found !== undefined && found.obstacles.length > 0)
+      throw undecidedError(
+        `${file}: a restore has affected this migration, and it cannot be repeated, because these keyspaces are gone or have later changes: ${found.obstacles.join(', ')}. Bring them to the moment of that restore too, or repair the data yourself and record the file as applied with --mark-applied ${[...markApplied, version].join()}`,
+      );
     const doubtful = findDoubtfulStep(migration, found, undecided);
     if (doubtful !== undefined) {
       if (!reapply.includes(version))
@@ -105,6 +109,7 @@ export function planRuns(
       `${file}: a restore ${verb}: ${places}. Run them again with --reapply ${[...reapply, version].join()}, or ${alternative}`,
     );
   });
+  if (restoredAt > 0) checkKeyspaces(runs, byVersion, keyspaces);
   // Only the last decision ends the doubt, so that an interrupted run asks about the remaining migrations again.
   const last = runs.findLast(({ migration: { version } }) => [...reapply, ...markApplied].includes(version));
   return runs.map((run) =>
@@ -112,6 +117,33 @@ export function planRuns(
       ? { ...run, record: { ...run.record, settled: restoredAt } }
       : run,
   );
+}
+
+/**
+ * Restored records can expect a keyspace that has been dropped since. A run must not find that out after it has cleared the target of a copy.
+ *
+ * @throws HoldfastError `HF_CONFLICT` if a statement would use a keyspace that does not exist by then
+ */
+function checkKeyspaces(
+  runs: readonly PlannedRun[],
+  byVersion: ReadonlyMap<number, Assessment>,
+  keyspaces: readonly string[],
+): void {
+  const existing = new Set(keyspaces);
+  for (const { migration, record = byVersion.get(migration.version)?.record } of runs) {
+    for (const [i, { action, line }] of migration.steps.entries()) {
+      if (i < (record?.done.length ?? 0) || record?.kept?.[i] !== undefined) continue;
+      if (action.kind === 'createKeyspace') existing.add(action.keyspace);
+      const isOptional = action.kind === 'dropKeyspace' && action.ifExists;
+      const used = isOptional ? [] : [action.keyspace, ...(action.kind === 'change' ? action.sources : [])];
+      const missing = used.find((name) => !existing.has(name));
+      if (action.kind === 'dropKeyspace') existing.delete(action.keyspace);
+      if (missing !== undefined)
+        throw undecidedError(
+          `${migration.file}:${line}: this statement uses ${missing}, which does not exist: restore that keyspace too, correct the file, or record it as applied with --mark-applied`,
+        );
+    }
+  }
 }
 
 /** The first statement that has to run according to the records, although its keyspace may have its effect already. */

@@ -19,6 +19,8 @@ export interface History {
   readonly assessments: readonly Assessment[];
   /** The revisions of the records, by their numbers. */
   readonly revisions: ReadonlyMap<number, number>;
+  /** The names of the keyspaces that exist. */
+  readonly keyspaces: readonly string[];
   /** The revision of the latest restore of any keyspace; 0: none. */
   readonly restoredAt: number;
   /** The keyspaces that can have unrecorded migrations, each with the revision of the restore that is the cause. */
@@ -103,6 +105,7 @@ async function toHistory(client: Client, keyspace: string, rows: readonly Row[])
     ),
     undecided: new Map(doubts.filter(([, until]) => until > settledAt)),
     revisions: new Map(rows.map(({ value, revision }) => [value.version, revision])),
+    keyspaces: [...restores.keys()],
     restoredAt: [...restores.values()].reduce((latest, all) => Math.max(latest, all.at(-1)?.until ?? 0), 0),
   };
 }

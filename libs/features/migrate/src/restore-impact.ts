@@ -1,6 +1,7 @@
 /** What restores of keyspaces have done to applied migrations (ADR 0159). */
 import type { KeyspaceInfo } from '@holdfast/client';
 import { badRequest } from '@holdfast/wire';
+import { judgeStatements, type Statement, type StatementState } from './data-flow.ts';
 import type { Effect, MigrationRecord } from './history.ts';
 import { STATEMENTS_MAX } from './migration-files.ts';
 
@@ -15,6 +16,8 @@ export interface Assessment {
   readonly isUndone: boolean;
   /** The positions of the statements that no restore has touched. */
   readonly intact: readonly number[];
+  /** The keyspaces that are gone or have later changes, so that a repetition would be wrong. */
+  readonly obstacles: readonly string[];
 }
 
 type Restores = NonNullable<KeyspaceInfo['restores']>;
@@ -94,75 +97,44 @@ export function assess(
           effect,
           (restores.get(effect.keyspace) ?? []).filter(({ until }) => until > accepted),
         );
-  const judged = records.map((record) => ({
-    record,
-    statements: listLasting(record.effects).map((one) => {
-      const ofTarget = judgeIn(record, one);
-      // A copy that outlasts the state of its source lacks the rows that the restore has brought back.
-      const isOutdated =
-        ofTarget === 'intact' &&
-        one.sources.some((keyspace) => judgeIn(record, { ...one, keyspace }) !== 'intact');
-      return { ...one, impact: isOutdated ? 'mixed' : ofTarget } as const;
-    }),
-  }));
-  const overtaken = findOvertaken(judged.flatMap(({ statements }) => statements));
-  return judged.map(({ record, statements }) => {
-    const { effects, earlier = [], kept = {} } = record;
-    const affected = statements.filter(({ impact }) => impact !== 'intact');
-    if (affected.length === 0)
-      return { record, impact: 'intact', isUndone: false, intact: [...effects.keys()] };
-    const intact = statements.filter(({ impact }) => impact === 'intact').map(({ position }) => position);
-    const isRevived = (one: Effect): boolean =>
-      affected.some(({ keyspace }) => keyspace === one.keyspace) && judgeIn(record, one) !== 'undone';
-    const areUndone = affected.every(({ impact }) => impact === 'undone') && !earlier.some(isRevived);
-    const isRepeatable =
-      areUndone &&
-      affected.every((one) => !overtaken.has(one) && one.sources.every((name) => restores.has(name)));
-    const isUndone = areUndone && intact.length === 0 && Object.keys(kept).length === 0;
-    return { record, impact: isRepeatable ? (isUndone ? 'undone' : 'split') : 'mixed', isUndone, intact };
-  });
-}
-
-/** A statement that has written to a keyspace which outlasts its migration. */
-interface LastingEffect extends Effect {
-  readonly position: number;
-  /** Includes the keyspaces whose rows can have reached it through temporary ones. */
-  readonly sources: readonly string[];
-}
-
-function listLasting(effects: readonly Effect[]): readonly LastingEffect[] {
-  const names = new Set(effects.map(({ keyspace }) => keyspace));
-  const temporary = new Map(
-    [...names].filter((name) => isTemporary(name, effects)).map((name) => [name, new Set<string>()]),
+  const statements = records.flatMap((record) =>
+    record.effects.map((effect): Statement => ({
+      effect,
+      judge: (keyspace, one) => judgeIn(record, { ...one, keyspace }),
+    })),
   );
-  return effects.flatMap((effect, position) => {
-    const sources = (effect.sources ?? []).flatMap((name) => [...(temporary.get(name) ?? [name])]);
-    for (const name of sources) temporary.get(effect.keyspace)?.add(name);
-    return temporary.has(effect.keyspace) ? [] : { ...effect, position, sources };
+  const all = judgeStatements(statements, (name) => restores.has(name));
+  let next = 0;
+  return records.map((record) => {
+    const { effects, earlier = [], kept = {} } = record;
+    const verdicts = all.slice(next, (next += effects.length));
+    const intact = [...effects.keys()].filter((i) => verdicts[i].state === 'intact');
+    const obstacles = [...new Set(verdicts.flatMap((one) => one.obstacles))];
+    if (intact.length === effects.length)
+      return { record, impact: 'intact', isUndone: false, intact, obstacles };
+    const affected = new Set(
+      effects.filter((_, i) => verdicts[i].state !== 'intact').map(({ keyspace }) => keyspace),
+    );
+    const isRevived = earlier.some(
+      (one) => affected.has(one.keyspace) && restores.has(one.keyspace) && judgeIn(record, one) !== 'undone',
+    );
+    const isUndone =
+      !isRevived && verdicts.every(({ state }) => state === 'undone') && Object.keys(kept).length === 0;
+    const isRepeatable = !isRevived && !verdicts.some(({ isDoubtful }) => isDoubtful);
+    return {
+      record,
+      impact: isRepeatable ? (isUndone ? 'undone' : 'split') : 'mixed',
+      isUndone,
+      intact,
+      obstacles,
+    };
   });
-}
-
-/** The statements that conflict with a later one which is still in effect: one of the two writes a keyspace that the other uses. */
-function findOvertaken(
-  statements: readonly (LastingEffect & { readonly impact: Impact })[],
-): ReadonlySet<Effect> {
-  const [written, read] = [new Set<string>(), new Set<string>()];
-  const overtaken = new Set<Effect>();
-  for (const statement of statements.toReversed()) {
-    const { keyspace, sources, impact } = statement;
-    if (read.has(keyspace) || [keyspace, ...sources].some((name) => written.has(name)))
-      overtaken.add(statement);
-    if (impact === 'undone') continue;
-    written.add(keyspace);
-    for (const name of sources) read.add(name);
-  }
-  return overtaken;
 }
 
 function judge(
   { kind, first = 0, last = Number.POSITIVE_INFINITY }: Effect,
   restores: Restores,
-): Exclude<Impact, 'split'> {
+): StatementState {
   const overlapping = restores.filter(
     ({ after, until, whole }) => after < last && first <= until && (whole || kind === 'change'),
   );
@@ -173,12 +145,6 @@ function judge(
   const bringsRowsBack = ({ after, until }: Restores[number]): boolean =>
     until > rollback.until && (after === 0 || (first <= after && after <= rollback.until));
   return kind === 'change' && restores.some(bringsRowsBack) ? 'mixed' : 'undone';
-}
-
-/** A keyspace that a migration creates and drops leaves nothing to undo, and a repetition needs it again. */
-function isTemporary(keyspace: string, effects: readonly Effect[]): boolean {
-  const own = effects.filter((one) => one.keyspace === keyspace);
-  return own[0].kind === 'createKeyspace' && own.at(-1)?.kind === 'dropKeyspace';
 }
 
 /** The record from which a run repeats the statements that restores have touched. */

@@ -1,0 +1,144 @@
+/** The dependencies between the statements of all migrations, which decide what can be repeated after a restore (ADR 0159). */
+import type { Effect } from './history.ts';
+
+/** `mixed`: a part of its effect is left, or that is unknown. */
+export type StatementState = 'intact' | 'undone' | 'mixed';
+
+/** A statement that has run. */
+export interface Statement {
+  readonly effect: Effect;
+  /** What the restores of a keyspace have done to the time of an effect, unless an operator has accepted them for this statement. */
+  judge(keyspace: string, effect: Effect): StatementState;
+}
+
+/** Whether a statement needs to run again, and whether it can. */
+export interface Verdict {
+  readonly state: StatementState;
+  /** A repetition is not proven to have the result of one run of all statements, in order, on the restored data. */
+  readonly isDoubtful: boolean;
+  /** The keyspaces because of which a repetition would be wrong: they are gone, or have the changes of later statements. */
+  readonly obstacles: readonly string[];
+}
+
+/** An existing keyspace, or a deleted one from its creation to its end. A name can have passed through several deleted ones. */
+interface Keyspace {
+  readonly name: string;
+  readonly creation: Effect | undefined;
+  readonly exists: boolean;
+  readonly users: Access[];
+}
+
+interface Access extends Statement {
+  readonly target: Keyspace;
+  readonly sources: readonly Keyspace[];
+  /** An interrupted repetition has already created its keyspace again. */
+  readonly isSuperseded: boolean;
+}
+
+/**
+ * Judges each statement. Two statements conflict if one writes a keyspace that the other uses, and must then take effect in order.
+ *
+ * @param statements in the order of the files
+ */
+export function judgeStatements(
+  statements: readonly Statement[],
+  exists: (name: string) => boolean,
+): readonly Verdict[] {
+  const accesses = resolveNames(statements, exists);
+  const rebuilt = new Set([...new Set(accesses.map(({ target }) => target))].filter(needsRebuilding));
+  const states = accesses.map((access): StatementState => {
+    const { effect, target, sources, isSuperseded } = access;
+    const state = access.judge(target.name, effect);
+    if (state !== 'intact') return state;
+    if (isSuperseded || rebuilt.has(target)) return 'undone';
+    // A copy that outlasts the state of its source lacks the rows that the restore has brought back.
+    return sources.every(({ name }) => access.judge(name, effect) === 'intact') ? 'intact' : 'mixed';
+  });
+
+  const [remaining, remainingRows, inDoubt] = [new Conflicts(), new Conflicts(), new Conflicts()];
+  const verdicts: Verdict[] = [];
+  for (const [i, access] of [...accesses.entries()].reverse()) {
+    const state = states[i];
+    const gone = [access.target, ...access.sources].filter((one) => !one.exists && !rebuilt.has(one));
+    const obstacles = [...gone, ...remainingRows.find(access)].map(({ name }) => name);
+    verdicts.push({
+      state,
+      obstacles,
+      isDoubtful: state === 'mixed' || gone.length + remaining.find(access).length > 0,
+    });
+    if (state !== 'undone') remaining.add(access);
+    if (state === 'intact' && ['change', 'dropKeyspace'].includes(access.effect.kind))
+      remainingRows.add(access);
+  }
+  // If a copy is not repeated, the deletion of its source must not be repeated without a decision either.
+  return verdicts.reverse().map((verdict, i) => {
+    if (verdict.state === 'intact') return { state: 'intact', isDoubtful: false, obstacles: [] };
+    const isDoubtful = verdict.isDoubtful || inDoubt.find(accesses[i]).length > 0;
+    if (isDoubtful) inDoubt.add(accesses[i]);
+    return { ...verdict, isDoubtful };
+  });
+}
+
+function resolveNames(
+  statements: readonly Statement[],
+  exists: (name: string) => boolean,
+): readonly Access[] {
+  const keyspaces = new Map<string, Keyspace>();
+  const createdAt = new Map<string, number>();
+  const resolve = (name: string, creation?: Effect): Keyspace => {
+    const keyspace = keyspaces.get(name) ?? { name, creation, exists: exists(name), users: [] };
+    keyspaces.set(name, keyspace);
+    return keyspace;
+  };
+  return statements.map((statement) => {
+    const {
+      kind,
+      keyspace: name,
+      sources: read = [],
+      first = 0,
+      last = Number.POSITIVE_INFINITY,
+    } = statement.effect;
+    if (kind === 'createKeyspace' && !createdAt.has(name)) createdAt.set(name, first);
+    const target = resolve(name, kind === 'createKeyspace' ? statement.effect : undefined);
+    const sources = read.map((one) => resolve(one));
+    const access = { ...statement, target, sources, isSuperseded: last < (createdAt.get(name) ?? 0) };
+    for (const { users } of [target, ...sources]) users.push(access);
+    if (kind === 'dropKeyspace') createdAt.delete(name);
+    if (kind === 'dropKeyspace' && !target.exists) keyspaces.delete(name);
+    return access;
+  });
+}
+
+/** Whether migrations have filled this deleted keyspace, and it has exchanged rows with one that is back at a time before its creation. */
+function needsRebuilding(keyspace: Keyspace): boolean {
+  const { exists, creation, users } = keyspace;
+  return (
+    !exists &&
+    creation !== undefined &&
+    users.some(({ target, effect }) => target === keyspace && effect.kind === 'change') &&
+    users.some((user) =>
+      [user.target, ...user.sources].some(({ name }) => user.judge(name, creation) === 'undone'),
+    )
+  );
+}
+
+/** A set of statements. */
+class Conflicts {
+  readonly #written = new Set<Keyspace>();
+  /** For each source, the keyspaces into which it was copied. */
+  readonly #copies = new Map<Keyspace, Set<Keyspace>>();
+
+  add({ target, sources }: Access): void {
+    this.#written.add(target);
+    for (const source of sources)
+      this.#copies.set(source, (this.#copies.get(source) ?? new Set<Keyspace>()).add(target));
+  }
+
+  /** The targets of the statements that conflict with this one. */
+  find({ target, sources }: Access): readonly Keyspace[] {
+    return [
+      ...[target, ...sources].filter((one) => this.#written.has(one)),
+      ...(this.#copies.get(target) ?? []),
+    ];
+  }
+}

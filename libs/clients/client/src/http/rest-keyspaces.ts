@@ -15,7 +15,7 @@ import { HoldfastError, keyspaceNotFound, LEADERLESS_REPLICAS_MAX } from '@holdf
 import { fromJsonForm, toJsonForm } from '@holdfast/coordination';
 import { nodeId, type Revision } from '@holdfast/io';
 import type { AdminRoutes } from './admin-routes.ts';
-import { isErrorCode } from './rest-problem.ts';
+import { isErrorCode } from '../base/error-code.ts';
 import { type KeyspaceJson, type ReplicaJson } from './keyspace-json.ts';
 
 /** Only the gateway knows the factor of a keyspace, and compares the levels of an update with it. */

@@ -1,6 +1,7 @@
 import { EMPTY_BYTES } from '@holdfast/io';
 import { type OperationRecord, OpKind } from '@holdfast/wire';
-import { isErrorCode, type JsonObject } from './rest-problem.ts';
+import { parseErrorCode } from '../base/error-code.ts';
+import type { JsonObject } from './rest-problem.ts';
 
 /** The names of operations in records of a gateway. */
 const KINDS: ReadonlyMap<unknown, OpKind> = new Map<unknown, OpKind>([
@@ -21,10 +22,10 @@ export function readOperationRecord(body: JsonObject | undefined): OperationReco
   const kind = KINDS.get(operation);
   const expiresAtMs = Date.parse(String(body?.['expires_at']));
   if (kind === undefined || !Number.isSafeInteger(revision) || Number.isNaN(expiresAtMs)) return undefined;
-  if (code !== undefined && (typeof code !== 'string' || !isErrorCode(code))) return undefined;
+  if (code !== undefined && typeof code !== 'string') return undefined;
   return {
     kind,
-    refusal: code,
+    refusal: code === undefined ? code : parseErrorCode(code),
     revision: Number(revision),
     counter: Number(value),
     existed: existed === true,

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { readOperationRecord } from './rest-lookup.ts';
 import { errorOfProblem } from './rest-problem.ts';
 
 it.each([
@@ -12,3 +13,8 @@ it.each([
 
 it('does not take the problem document of a proxy for that of a gateway', () =>
   expect(errorOfProblem({ code: 'BLOCKED', outcome: 'not_applied' }, 0)).toBeUndefined());
+
+it('reads the record of an operation that a later release has refused', () => {
+  const record = { operation: 'put', code: 'HF_LATER', revision: 0, expires_at: '2026-01-01T00:00:00Z' };
+  expect(readOperationRecord(record)).toMatchObject({ refusal: 'HF_INTERNAL' });
+});

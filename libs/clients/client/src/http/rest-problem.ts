@@ -6,6 +6,7 @@ import {
   type Outcome,
   type UniqueValueConflict,
 } from '@holdfast/wire';
+import { isErrorCode } from '../base/error-code.ts';
 import { GatewayError, NO_RESPONSE } from './gateway-error.ts';
 import type { HttpAnswer, HttpFailure } from './http-exchange.ts';
 
@@ -106,10 +107,6 @@ export function errorOfFailure({ sent, reason }: HttpFailure, writes: boolean): 
     detail: `the connection to the gateway ended: ${reason.message}`,
     cause: reason,
   });
-}
-
-export function isErrorCode(code: string): code is ErrorCode {
-  return Object.hasOwn(ERRORS, code);
 }
 
 /** The body as an object, or undefined. */

@@ -1,6 +1,7 @@
 import { utf8 } from '@holdfast/io';
 import { type ChangedRows, mayHaveChanged } from '@holdfast/query';
-import { ERRORS, type ErrorCode, HoldfastError, type Outcome } from '@holdfast/wire';
+import { ERRORS, HoldfastError, type Outcome } from '@holdfast/wire';
+import { parseErrorCode } from '../../base/error-code.ts';
 
 /**
  * An `INSERT`, `UPDATE` or `DELETE` did not change all of its rows. The code is that of the first failure. The outcome is `not_applied`
@@ -51,10 +52,4 @@ function canBeRepeated(changes: ChangedRows): boolean {
     failures.length > 0 &&
     failures.every(({ code }) => ERRORS[parseErrorCode(code)].retryable)
   );
-}
-
-/** Rows without a response have no code, and a newer gateway can have codes that this client does not know. */
-function parseErrorCode(code: string | undefined): ErrorCode {
-  if (code === undefined) return 'HF_TIMEOUT';
-  return Object.hasOwn(ERRORS, code) ? (code as ErrorCode) : 'HF_INTERNAL';
 }

@@ -162,6 +162,7 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
     const keys = track('Keyspace', db.keyspace<User>('default'));
     const queue = db.queue<number>('outbox');
     await using lock = await db.lock('outbox');
+    expect(await queue.enqueueMany([])).toEqual([]);
     await queue.enqueueMany([1, 2]);
     const [first, second] = await queue.receive({ maxMessages: 2 });
     const atomic = track('Atomic', keys.atomic())
@@ -344,6 +345,23 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
     expect(await db.inspectRateLimit('operated', rate)).toMatchObject({ allowed: false });
     await db.resetRateLimit('operated');
     expect(await db.inspectRateLimit('operated', rate)).toMatchObject({ allowed: true });
+  });
+
+  it('does not round a number in the body of a schedule', async () => {
+    const { schedules } = db.keyspace('default');
+    const named = { keyspace: 'default', name: 'exact' };
+    await db.coordination.putSchedule({
+      ...named,
+      cron: '0 3 1 1 *',
+      queue: 'q',
+      body: '1234567890123456789',
+    });
+    const found = await schedules.get('exact');
+    await schedules.delete('exact');
+    expect(found?.queue).toBe('q');
+    expect(() => found?.body).toThrow('1234567890123456789');
+    // A copy without the body would erase it in a later put.
+    expect(() => ({ ...found })).toThrow('1234567890123456789');
   });
 
   it('manages schedules', async () => {

@@ -79,12 +79,12 @@ export class Queue<T> {
     return (await this.#enqueue([body], options))[0];
   }
 
-  /** Adds 1 to 100 messages of at most 256 KiB together, all or none. */
+  /** Adds up to 100 messages of at most 256 KiB together, all or none. */
   async enqueueMany(
     bodies: readonly T[],
     options: Omit<EnqueueOptions, 'deduplicationId' | 'deduplicationMs'> = {},
   ): Promise<readonly Enqueued[]> {
-    return this.#enqueue(bodies, options);
+    return bodies.length === 0 ? [] : this.#enqueue(bodies, options);
   }
 
   /** Takes ready messages, and hides them from others for their visibility timeout. Returns none if the wait ends without any. */

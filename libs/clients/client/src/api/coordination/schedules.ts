@@ -3,7 +3,7 @@ import type { CallOptions } from '@holdfast/transport';
 import { SCHEDULES } from '../arguments/generated/signatures.ts';
 import { checkMethods } from '../arguments/signature.ts';
 import { json } from '../codec.ts';
-import { toJsonText } from './json-text.ts';
+import { defineDecoded, toJsonText } from './json-text.ts';
 import type { Session } from './session.ts';
 
 export interface NewSchedule extends Omit<ScheduleDefinition, 'body'> {
@@ -12,6 +12,7 @@ export interface NewSchedule extends Omit<ScheduleDefinition, 'body'> {
 }
 
 export interface Schedule extends Omit<ScheduleInfo, 'body'> {
+  /** Reading it throws if it has a number that JavaScript would round. */
   readonly body: unknown;
 }
 
@@ -106,5 +107,8 @@ export class Schedules {
 }
 
 function toSchedule(info: ScheduleInfo): Schedule {
-  return { ...info, body: JSON.parse(info.body) };
+  const schedule = { ...info };
+  defineDecoded(schedule, 'body', json(), info.body);
+  // A copy without an unreadable body would erase it in a later put.
+  return Object.defineProperty(schedule, 'body', { enumerable: true });
 }

@@ -89,7 +89,6 @@ describe.each(WAYS)('patches through %s', (way) => {
         own.patch('own', DECREMENT, { returning: 'old' }),
         own.patch('own', DECREMENT, { returning: 'new' }),
       ];
-      expect(() => own.delete('own')).toThrow('await it first');
       expect(await Promise.all(both)).toMatchObject([{ value: { stock: 3 } }, { value: { stock: 1 } }]);
     });
     const item = await items.get('own');

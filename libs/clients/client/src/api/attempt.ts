@@ -33,6 +33,9 @@ export function readName(keyspace: Read['keyspace'], key: Uint8Array): string {
   return `${keyspace}\0${keyText(key)}`;
 }
 
+/** The last write of each key, by its {@link readName}. */
+export type Writes = Map<string, RequestedStep>;
+
 /** The reads and the pending writes of one run of the function of a transaction. */
 export class Attempt {
   readonly transport: Transport;
@@ -43,15 +46,16 @@ export class Attempt {
   readonly statementReads: StatementRead[] = [];
   readonly reads = new Map<string, Read>();
   readonly intervals: ReadInterval[] = [];
-  readonly writes = new Map<string, RequestedStep>();
-  /** The names of the keys with an unfinished patch or increment, the oldest first. */
-  readonly changing: string[] = [];
   readonly coordinated = new CoordinatedParts();
   /** The first error of a read. What the function has concluded from it cannot be checked, so the attempt must not commit. */
   failure: HoldfastError | undefined;
   isOver = false;
   /** For each patch and increment: its error, or undefined after its success. */
   readonly changes: Promise<Error | undefined>[] = [];
+  /** The number of statements, patches and increments that the function still has to await. */
+  unfinished = 0;
+  readonly #writes: Writes = new Map();
+  #lastCall: Promise<unknown> = Promise.resolve();
   readonly #operationMs: number;
   /** The key whose leader has determined the revision. */
   #pinnedBy: Read | undefined;
@@ -76,6 +80,34 @@ export class Attempt {
   open(): this {
     if (this.isOver) throw badRequest('a transaction is used inside its function only');
     return this;
+  }
+
+  /**
+   * Runs `work` when all earlier work has ended. This is the only access to the pending writes, and each method of a transaction calls
+   * it before its first `await`, so the methods take effect in the order of their calls.
+   */
+  inOrder<R>(work: (writes: Writes) => Promise<R> | R): Promise<R> {
+    const result = this.#lastCall.then(() => work(this.#writes));
+    this.#lastCall = result.catch(() => undefined);
+    return result;
+  }
+
+  /** Like {@link inOrder}, for work that sends requests. The transaction fails if its function ends first. */
+  request<R>(work: (writes: Writes) => Promise<R>): Promise<R> {
+    this.unfinished++;
+    return this.inOrder(async (writes) => {
+      try {
+        this.open();
+        return await work(writes);
+      } finally {
+        this.unfinished--;
+      }
+    });
+  }
+
+  /** The writes of all earlier calls. */
+  listWrites(): Promise<RequestedStep[]> {
+    return this.inOrder((writes) => [...writes.values()]);
   }
 
   /** Makes the transaction report the failure of a change, so that one that is not awaited is neither lost nor an unhandled rejection. */

@@ -163,7 +163,7 @@ export class Client {
     parameters: readonly unknown[] = [],
     options: QueryOptions = {},
   ): Query<T> {
-    return queryOver<T>(this.statements, toStatement(statement, parameters), options);
+    return queryOver<T>(() => this.statements, toStatement(statement, parameters), options);
   }
 
   /**

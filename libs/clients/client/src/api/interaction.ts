@@ -28,7 +28,7 @@ import { CoordinatedParts, toFence } from './coordination/coordinated-parts.ts';
 import type { MessageOptions, MessageStepOptions, Queue } from './coordination/queue.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { QueryOptions } from './options.ts';
-import { type Query, queryOver, toStatement, writes as isWriting } from './query/query.ts';
+import { type Query, queryOver, toStatement } from './query/query.ts';
 import type { Statement } from './query/sql-template.ts';
 import { StatementError } from './query/statement-error.ts';
 import { TransactionStatements } from './query/transaction-statements.ts';
@@ -36,7 +36,7 @@ import { FIRST_KEY, TransactionKeys } from './transaction-keys.ts';
 
 /**
  * An interactive transaction, see {@link Client.transaction}. Reads see one state of all keyspaces and the own writes;
- * writes are sent at the end.
+ * writes are sent at the end. Calls take effect in the order in which they are made, whenever they are awaited.
  */
 export class Transaction {
   static {
@@ -53,11 +53,7 @@ export class Transaction {
 
   /** The keys of a keyspace in this transaction. */
   in<T>(keyspace: Keyspace<T>): TransactionKeys<T> {
-    return new TransactionKeys(
-      this.#attempt,
-      this.#statements,
-      keyspace.requestsFor(this.#attempt.transport),
-    );
+    return new TransactionKeys(this.#attempt, keyspace.requestsFor(this.#attempt.transport));
   }
 
   /** Unless this grant still holds its lock at the commit, the transaction fails with `HF_LOCK_NOT_HELD`. */
@@ -106,10 +102,7 @@ export class Transaction {
     options: Pick<QueryOptions, 'bigint'> = {},
   ): Query<T> {
     const given = toStatement(statement, parameters);
-    const { runner, expect } = this.#statements.createRunner();
-    const query = queryOver<T>(runner, given, options, this.#attempt.abort);
-    if (isWriting(given.text)) expect();
-    return query;
+    return queryOver<T>((first) => this.#statements.createRunner(first), given, options, this.#attempt.abort);
   }
 }
 
@@ -233,7 +226,7 @@ async function runFunction<R>(
   }
   rejectGenerator(result, 'the function of a transaction');
   if (attempt.failure !== undefined) throw attempt.failure;
-  if (statements.isUnfinished)
+  if (attempt.unfinished > 0)
     throw badRequest(
       'the function of a transaction has ended before one of its statements, patches or increments: await them',
     );
@@ -285,7 +278,7 @@ async function commit(
   hasEffects: boolean,
 ): Promise<Conflict | undefined> {
   const { reads, intervals, statementReads, transport, signal } = attempt;
-  const success = hasEffects ? [...attempt.writes.values()] : [];
+  const success = hasEffects ? await attempt.listWrites() : [];
   const coordinated = hasEffects ? attempt.coordinated : new CoordinatedParts();
   const { target } = coordinated;
   const isReadOnly = success.length === 0 && target === undefined;

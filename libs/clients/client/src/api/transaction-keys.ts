@@ -8,7 +8,7 @@ import {
   type OpResult,
   type RequestedStep,
 } from '@holdfast/transport';
-import { badRequest, KEEP_TTL, keyBehind, OpKind } from '@holdfast/wire';
+import { KEEP_TTL, keyBehind, OpKind } from '@holdfast/wire';
 import { TRANSACTION_KEYS } from './arguments/generated/signatures.ts';
 import { checkMethods } from './arguments/signature.ts';
 import { type Attempt, type ReadInterval, readName } from './attempt.ts';
@@ -17,7 +17,6 @@ import type { KeyOperationMapper } from './key-operation-mapper.ts';
 import { type Content, incrementContent, patchContent } from './local-changes.ts';
 import type { IncrementOptions, PatchStepOptions, ScanCallOptions, SetStepOptions } from './options.ts';
 import type { MergePatch, PatchOperation } from './patch.ts';
-import type { TransactionStatements } from './query/transaction-statements.ts';
 import type { Counted, Patched, StoredItem } from './results.ts';
 import { type Row, scanPages } from './scan.ts';
 
@@ -40,10 +39,8 @@ export class TransactionKeys<T> {
 
   readonly #attempt: Attempt;
   readonly #requests: KeyOperationMapper<T>;
-  readonly #statements: TransactionStatements;
 
-  constructor(attempt: Attempt, statements: TransactionStatements, requests: KeyOperationMapper<T>) {
-    this.#statements = statements;
+  constructor(attempt: Attempt, requests: KeyOperationMapper<T>) {
     this.#attempt = attempt;
     this.#requests = requests;
   }
@@ -52,7 +49,8 @@ export class TransactionKeys<T> {
   async get(key: Key): Promise<StoredItem<T> | undefined> {
     const attempt = this.#attempt.open();
     const bytes = keyBytes(key);
-    const written = attempt.writes.get(this.#formatName(bytes));
+    // The snapshot does not change, so later calls need not wait for the request.
+    const written = await attempt.inOrder((writes) => writes.get(this.#formatName(bytes)));
     return written === undefined ? this.#read(bytes, this.#requests.item) : this.#toItem(written);
   }
 
@@ -77,17 +75,18 @@ export class TransactionKeys<T> {
   set(key: Key, value: T, options: SetStepOptions = {}): void {
     const bytes = keyBytes(key);
     const request = this.#requests.set(bytes, value, options);
-    // Only the last write of a key is sent, so it takes over the expiry that an earlier one would have left.
-    const earlier = options.keepTtl === true ? this.#attempt.writes.get(this.#formatName(bytes)) : undefined;
-    const { ttlMs, patchFlags, lease } = earlier ?? request;
-    this.#write({
-      kind: OpKind.put,
-      key: bytes,
-      value: request.value,
-      contentType: request.contentType,
-      ttlMs,
-      patchFlags,
-      lease,
+    const { keepTtl } = options;
+    this.#write(bytes, (earlier = request) => {
+      // Only the last write of a key is sent, so it takes over the expiry that an earlier one would have left.
+      const { ttlMs, patchFlags, lease } = keepTtl === true ? earlier : request;
+      return {
+        kind: OpKind.put,
+        value: request.value,
+        contentType: request.contentType,
+        ttlMs,
+        patchFlags,
+        lease,
+      };
     });
   }
 
@@ -154,8 +153,8 @@ export class TransactionKeys<T> {
     const attempt = this.#attempt.open();
     const { keyspace } = this.#requests;
     const name = this.#formatName(key);
-    const change = async () => {
-      const earlier = attempt.open().writes.get(name);
+    return attempt.request(async (writes) => {
+      const earlier = writes.get(name);
       let old = earlier?.kind === OpKind.put ? toContent(earlier) : undefined;
       if (earlier === undefined)
         old = await this.#read(key, (result) => (result.found ? toContent(result) : undefined));
@@ -163,18 +162,14 @@ export class TransactionKeys<T> {
       const kept: Expiry = earlier ?? { patchFlags: KEEP_TTL };
       const { ttlMs, lease, patchFlags } = keepsExpiry && old !== undefined ? kept : expiry;
       const { value, contentType } = next;
-      attempt
-        .open()
-        .writes.set(name, { kind: OpKind.put, keyspace, key, value, contentType, ttlMs, lease, patchFlags });
+      writes.set(name, { kind: OpKind.put, keyspace, key, value, contentType, ttlMs, lease, patchFlags });
       return { old, next };
-    };
-    attempt.changing.push(name);
-    return this.#statements.runInOrder(() => change().finally(() => attempt.changing.shift()));
+    });
   }
 
   /** Deletes a key at the commit. */
   delete(key: Key): void {
-    this.#write({ kind: OpKind.delete, key: keyBytes(key) });
+    this.#write(keyBytes(key), () => ({ kind: OpKind.delete }));
   }
 
   /**
@@ -225,12 +220,12 @@ export class TransactionKeys<T> {
     interval.end = end;
   }
 
-  #write(step: RequestedStep): void {
-    const { changing, writes } = this.#attempt.open();
-    const name = this.#formatName(step.key);
-    if (changing.includes(name))
-      throw badRequest('a patch or an increment of this key is still running: await it first');
-    writes.set(name, { keyspace: this.#requests.keyspace, ...step });
+  #write(key: Uint8Array, toStep: (earlier?: Expiry) => Omit<RequestedStep, 'key'>): void {
+    const { keyspace } = this.#requests;
+    const name = this.#formatName(key);
+    void this.#attempt
+      .open()
+      .inOrder((writes) => writes.set(name, { keyspace, key, ...toStep(writes.get(name)) }));
   }
 
   #formatName(key: Uint8Array): string {

@@ -149,14 +149,11 @@ it('refuses what it could not isolate', async () => {
     ['needs a ready index', (tx) => tx.query('SELECT a._key FROM large a JOIN large b ON b.n = a.n')],
     ['await them', (tx) => void tx.query(update).catch(() => undefined)],
     [
-      'await the statement first',
-      (tx) =>
-        Promise.all([
-          tx.query(update).all(),
-          Promise.resolve()
-            .then(() => 0)
-            .then(() => tx.in(rows).delete('k1000')),
-        ]),
+      'await them',
+      (tx) => {
+        void tx.query(update);
+        return tx.in(rows).get('k1000');
+      },
     ],
   ];
   for (const [reason, perform] of refusals)

@@ -6,7 +6,7 @@ import type { QueryOptions } from '../options.ts';
 /** A query whose result has these rows. */
 function resultOf(rows: readonly string[], options: QueryOptions = {}): Query<unknown> {
   const runner = { page: async () => ({ rows, revision: revision(7) }) };
-  return queryOver(runner, { text: 'SELECT _key, id FROM default', parameters: [] }, options);
+  return queryOver(() => runner, { text: 'SELECT _key, id FROM default', parameters: [] }, options);
 }
 
 it('returns no changed number: the error names the row, and the option for such integers', async () => {
@@ -23,7 +23,11 @@ it('returns no changed number: the error names the row, and the option for such 
 
 it('sends no changed number', () => {
   const query = (parameter: unknown) => () =>
-    queryOver({ page: () => Promise.reject(new Error('sent')) }, { text: '', parameters: [parameter] }, {});
+    queryOver(
+      () => ({ page: () => Promise.reject(new Error('sent')) }),
+      { text: '', parameters: [parameter] },
+      {},
+    );
   expect(query(Number.NaN)).toThrow(expect.objectContaining({ code: 'HF_BAD_REQUEST' }) as Error);
   expect(query(2n ** 70n)).not.toThrow();
 });
@@ -42,7 +46,7 @@ it.each([
     },
   };
   const run = (): Promise<unknown> =>
-    queryOver(runner, { text, parameters: [] }, { signal: controller.signal }).all();
+    queryOver(() => runner, { text, parameters: [] }, { signal: controller.signal }).all();
   await expect(run()).rejects.toMatchObject({ code: 'HF_CANCELLED', outcome });
   await expect(run()).rejects.toMatchObject({ code: 'HF_CANCELLED', outcome: 'not_applied' });
   expect(sent).toBe(1);

@@ -209,7 +209,7 @@ export function toStatement(statement: string | Statement, parameters: readonly 
 }
 
 export function queryOver<T>(
-  runner: StatementRunner,
+  createRunner: (first: StatementRequest) => StatementRunner,
   { text, parameters }: Statement,
   options: QueryOptions,
   abort?: Abort,
@@ -234,6 +234,7 @@ export function queryOver<T>(
     rowsMax: pageSize,
     idempotencyKey: idempotencyKeyBytes(idempotencyKey),
   };
+  const runner = createRunner(request);
   return new Query(
     text,
     async function* () {

@@ -99,7 +99,7 @@ describe('keyspaces over HTTP', () => {
 
   it('have a replica on every node, and reject other factors', async () => {
     const refused = await send('POST', PATH, { name: 'two', replication_factor: 2 });
-    expect(refused.problem).toMatchObject({ status: 501, code: 'HF_UNSUPPORTED', outcome: 'not_applied' });
+    expect(refused.problem).toMatchObject({ status: 400, code: 'HF_BAD_REQUEST', outcome: 'not_applied' });
     expect(parseBody(await cluster.http.request('GET', `${PATH}/default?settings`))).toMatchObject({
       replication: 'raft',
       replication_factor: 0,

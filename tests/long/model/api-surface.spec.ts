@@ -36,7 +36,6 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
       '^(putKey|patchKey|incrementKey) ttl$',
       '^(getKey|headKey|listKeys|executeBatch|query) at$',
       '^watchKeys (prefix|Last-Event-ID)$',
-      '^createKeyspace replication_factor$',
       '^executeBatch (Idempotency-Key|revision|operations\\.(key|value|text))$',
       '^executeTransaction \\w+\\.(key|value|text)$',
     ].join('|'),

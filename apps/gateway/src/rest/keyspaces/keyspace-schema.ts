@@ -2,7 +2,6 @@ import { RETENTION_MS_MAX } from '@holdfast/catalog';
 import type { KeyspaceSettings } from '@holdfast/client';
 import { fromJsonForm } from '@holdfast/coordination';
 import {
-  HoldfastError,
   KEY_BYTES_MAX,
   KEYSPACE_NAME_BYTES_MAX,
   LEADERLESS_REPLICAS_MAX,
@@ -11,8 +10,6 @@ import {
   ZONE_BYTES_MAX,
 } from '@holdfast/wire';
 import { z } from 'zod';
-
-const REPLICATION_FACTOR_MAX = 32;
 
 const copies = (description: string) =>
   z.int().min(1).max(LEADERLESS_REPLICAS_MAX).optional().describe(description);
@@ -42,12 +39,6 @@ export const keyspaceSettingsSchema = z.strictObject({
     .describe(
       '`raft`, the default: strong. In mode `leaderless`, any replica accepts reads and writes. A keyspace keeps its kind.',
     ),
-  replication_factor: z
-    .int()
-    .min(0)
-    .max(REPLICATION_FACTOR_MAX)
-    .optional()
-    .describe('0: as many as ranges have. The factor of a leaderless keyspace is in `replication`.'),
   default_ttl_ms: z
     .int()
     .min(0)
@@ -161,12 +152,7 @@ export const keyspaceSchema = z.object({
 
 type Settings = z.output<typeof keyspaceSettingsSchema>;
 
-/** Converts the given settings for the client. @throws HoldfastError HF_UNSUPPORTED. */
+/** Converts the given settings for the client. */
 export function toSettings(requested: Settings): KeyspaceSettings {
-  const { replicationFactor: factor = 0, ...settings } = fromJsonForm(requested);
-  if (factor !== 0) {
-    const detail = 'replication_factor must be 0; a leaderless keyspace has its factor in replication';
-    throw new HoldfastError('HF_UNSUPPORTED', { detail });
-  }
-  return settings;
+  return fromJsonForm(requested);
 }

@@ -2380,8 +2380,6 @@ export type CreateKeyspaceBody = {
         /** `latest`, the default: the latest write of a key counts. `counter`: integers that only increments change, and the increments of all replicas add up. `set`: sets of strings that only `:change` changes, and the changes of all replicas merge. `concurrent`: a write replaces only what its client has seen (`Holdfast-Context`), and a key keeps values that were written at the same time. */
         readonly values?: 'latest' | 'counter' | 'set' | 'concurrent' | undefined;
     } | undefined;
-    /** 0: as many as ranges have. The factor of a leaderless keyspace is in `replication`. From 0 to 32. */
-    readonly replicationFactor?: number | undefined;
     /** Time to live of values that name none, in milliseconds; 0, the default: for ever. From 0 to 315,360,000,000. */
     readonly defaultTtlMs?: number | undefined;
     /** Longest key; 0, the default: as long as keys can be. From 0 to 4,096. */
@@ -2468,8 +2466,6 @@ export type UpdateKeyspaceBody = {
         /** `latest`, the default: the latest write of a key counts. `counter`: integers that only increments change, and the increments of all replicas add up. `set`: sets of strings that only `:change` changes, and the changes of all replicas merge. `concurrent`: a write replaces only what its client has seen (`Holdfast-Context`), and a key keeps values that were written at the same time. */
         readonly values?: 'latest' | 'counter' | 'set' | 'concurrent' | undefined;
     } | undefined;
-    /** 0: as many as ranges have. The factor of a leaderless keyspace is in `replication`. From 0 to 32. */
-    readonly replicationFactor?: number | undefined;
     /** Time to live of values that name none, in milliseconds; 0, the default: for ever. From 0 to 315,360,000,000. */
     readonly defaultTtlMs?: number | undefined;
     /** Longest key; 0, the default: as long as keys can be. From 0 to 4,096. */

@@ -52,10 +52,6 @@ class FeedRestart(TypedDict):
 
 
 class KeyspaceDefinition(TypedDict):
-    replication_factor: NotRequired[int | None]
-    """
-    0: as many as ranges have. The factor of a leaderless keyspace is in `replication`.
-    """
     default_ttl_ms: NotRequired[int | None]
     """
     Time to live of values that name none, in milliseconds; 0, the default: for ever.

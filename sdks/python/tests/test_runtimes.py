@@ -14,7 +14,7 @@ import httpx
 import pytest
 from support import PATIENCE_MS, AsyncTools, fails
 
-from holdfast_kv import AsyncClient, Client, HoldfastError, Keyspace, Message, Transaction
+from holdfast_kv import AsyncClient, AsyncTransaction, Client, HoldfastError, Keyspace, Message, Transaction
 
 pytestmark = pytest.mark.filterwarnings("ignore:.*use of fork:DeprecationWarning")
 
@@ -245,3 +245,34 @@ def test_a_second_event_loop_sends_nothing(keys: Keyspace[Any]) -> None:
             asyncio.run(counters.increment("n"))
         assert first.run(counters.increment("n")).value == 2
         first.run(other.close())
+
+
+@pytest.mark.anyio
+async def test_calls_of_a_transaction_do_not_overtake_its_statements(keys: Keyspace[Any]) -> None:
+    keys.set("a", {"n": 1})
+    update, select = f"UPDATE {keys.name} SET n = n + 1 WHERE TRUE", f"SELECT n FROM {keys.name}"
+
+    async def overlap(tx: AsyncTransaction) -> None:
+        # The task begins during the first get, and before the second one.
+        task = asyncio.create_task(tx.execute(update))
+        with fails("HF_BAD_REQUEST"):
+            await tx.get(own, "a")
+        await task
+        task = asyncio.create_task(tx.execute(update))
+        await asyncio.sleep(0)
+        with fails("HF_BAD_REQUEST"):
+            await tx.get(own, "a")
+        with fails("HF_BAD_REQUEST"):
+            tx.delete(own, "a")
+        assert await tx.query(select).all() == [{"n": 3}]
+        await task
+        queries = asyncio.gather(tx.query(select).all(), tx.query(select).all())
+        await asyncio.sleep(0)
+        tx.set(own, "a", {"n": 9})
+        assert list(await queries) == [[{"n": 3}]] * 2
+
+    async with AsyncClient(
+        os.environ["GATEWAY_URL"], token=os.environ["TOKEN"], deadline_ms=PATIENCE_MS
+    ) as db:
+        own = db.keyspace(keys.name)
+        await db.transaction(overlap)

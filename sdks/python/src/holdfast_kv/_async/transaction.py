@@ -61,6 +61,7 @@ _Read = _Name | str
 # After these errors, nothing was applied, and the function can run again on a newer state.
 _CONFLICTS = ("HF_CONFLICT", "HF_COMPACTED")
 _BACKOFF_MS_MAX = 2000
+_OVERLAP = "a get, set or delete overlaps with a statement of its transaction: let one end before the other"
 
 
 class AsyncAtomicSteps:
@@ -235,6 +236,8 @@ class AsyncTransaction:
         self._statement_reads: dict[str, str] = {}
         self._statement_mutex = Mutex()
         self._running_statements = 0
+        # The running statements that write, or wait for the writes of another one, and all that have begun.
+        self._running_exclusive = self._begun_exclusive = 0
         self._writes: dict[_Name, dict[str, Any]] = {}
         # The keys with patches or increments. The server evaluates those steps of `_atomic` at the commit.
         self._deferred: set[_Name] = set()
@@ -254,6 +257,7 @@ class AsyncTransaction:
         if (written := self._writes.get(name)) is not None:
             is_put = written["op"] == "put"
             return parse_item(name[1], written | {"revision": 0}, keyspace.codec) if is_put else None
+        begun = self._begun_exclusive
         try:
             await self._take_snapshot(keyspace.name, {"prefix": key}, {name})
             item = await keyspace.get(key, revision=self._revision)
@@ -261,6 +265,9 @@ class AsyncTransaction:
             self._failure = self._failure or error
             raise
         self._reads[name] = 0 if item is None else item.revision
+        # A task begins later than it is created, so the statement can precede this call in the program.
+        if begun != self._begun_exclusive:
+            raise bad_request(_OVERLAP)
         return item
 
     def scan(
@@ -339,7 +346,7 @@ class AsyncTransaction:
 
         If a row fails, it changes none and raises `StatementError`, after which the function can continue.
         """
-        page, _ = await self._run(prepare_change(text, parameters), None)
+        page, _ = await self._run(prepare_change(text, parameters), None, is_change=True)
         changes = Changes()
         changes._add(page)
         if changes.failed:
@@ -421,6 +428,8 @@ class AsyncTransaction:
         writes: list[dict[str, Any]] | None,
         interval: dict[str, str] | None = None,
         keeps_digits: bool = False,
+        *,
+        is_change: bool = False,
     ) -> tuple[dict[str, Any], list[dict[str, Any]]]:
         """Runs one page of a statement, and returns it with the `writes` that it has seen.
 
@@ -431,6 +440,11 @@ class AsyncTransaction:
             raise bad_request(
                 "a statement cannot see the patches and increments of its transaction: run it first"
             )
+        if writes is None and not (is_change or self._running_exclusive):
+            writes = list(self._writes.values())
+        is_exclusive = writes is None
+        self._begun_exclusive += is_exclusive
+        self._running_exclusive += is_exclusive
         self._running_statements += 1
         try:
             async with self._statement_mutex:
@@ -449,6 +463,7 @@ class AsyncTransaction:
                 return page, writes
         finally:
             self._running_statements -= 1
+            self._running_exclusive -= is_exclusive
 
     async def _send_statement(self, body: dict[str, Any], keeps_digits: bool) -> dict[str, Any]:
         try:
@@ -485,6 +500,8 @@ class AsyncTransaction:
 
     def _name(self, keyspace: AsyncKeyspace[Any], key: Key) -> _Name:
         self._check_keyspace(keyspace)
+        if self._running_exclusive:
+            raise bad_request(_OVERLAP)
         if (name := (keyspace.name, to_bytes(key))) in self._deferred:
             raise bad_request("the key has a patch or an increment, whose result is unknown until the commit")
         return name

@@ -30,6 +30,7 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
       keyv: 'libs/clients/adapters/src/keyv/holdfast-store.ts',
       nest: 'libs/clients/nest/src/index.ts',
       session: 'libs/clients/adapters/src/session/session-store.ts',
+      'fastify-session': 'libs/clients/adapters/src/session/fastify-session-store.ts',
       unstorage: 'libs/clients/adapters/src/unstorage/holdfast-driver.ts',
       'sync-worker': 'libs/clients/client/src/platform/sync/sync-worker.ts',
     },

@@ -104,6 +104,18 @@ describe.each(VERSIONS)('Node %s', (version) => {
     expect(await stranger.run('sdk.js', code, node)).toEqual({ stdout: 'Ada\n', stderr: '' });
   });
 
+  it('loads the session store for Fastify without express-session', async () => {
+    const code = `
+      import { createRequire } from 'node:module';
+      const isLoaded = () => Object.keys(createRequire(import.meta.url).cache).some((path) => path.includes('express-session'));
+      await import('@holdfast/client/fastify-session');
+      const before = isLoaded();
+      await import('@holdfast/client/session');
+      console.log(String([before, isLoaded()]));
+    `;
+    expect((await stranger.run('fastify.js', code, node)).stdout).toBe('false,true\n');
+  });
+
   it('runs the adapters', async () => {
     const code = `
       import 'reflect-metadata';
@@ -111,7 +123,7 @@ describe.each(VERSIONS)('Node %s', (version) => {
       import { HoldfastStore } from '@holdfast/client/keyv';
       import { HoldfastModule } from '@holdfast/client/nest';
       import { HoldfastSessionStore } from '@holdfast/client/session';
-      import { holdfastDriver } from '@holdfast/client/unstorage';
+      import holdfastDriver from '@holdfast/client/unstorage';
       import { NestFactory } from '@nestjs/core';
       import { Keyv } from 'keyv';
       import { createStorage } from 'unstorage';

@@ -15,6 +15,10 @@ beforeAll(async () => {
 });
 afterAll(() => client.close());
 
+it('is the default export, which Nitro imports', async () => {
+  expect(await import('@holdfast/adapters/unstorage')).toHaveProperty('default', holdfastDriver);
+});
+
 describe.each(WAYS)('unstorage over %s', (way) => {
   let storage: Storage;
   beforeAll(() => {

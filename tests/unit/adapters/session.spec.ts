@@ -2,6 +2,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import fastifyCookie from '@fastify/cookie';
 import fastifySession from '@fastify/session';
+import { HoldfastSessionStore as FastifyStore } from '@holdfast/adapters/fastify-session';
 import { HoldfastSessionStore } from '@holdfast/adapters/session';
 import { startTestCluster, type TestCluster } from '@holdfast/testing';
 import session from 'express-session';
@@ -49,7 +50,12 @@ async function withExpress(): Promise<readonly [string, () => void]> {
 async function withFastify(): Promise<readonly [string, () => void]> {
   const app = fastify();
   await app.register(fastifyCookie);
-  await app.register(fastifySession, { secret: SECRET, store, cookie: { secure: false, maxAge: HOUR_MS } });
+  const own = new FastifyStore(undefined, { client: cluster.connect() });
+  await app.register(fastifySession, {
+    secret: SECRET,
+    store: own,
+    cookie: { secure: false, maxAge: HOUR_MS },
+  });
   app.get('/', (request) => {
     request.session.visits = (request.session.visits ?? 0) + 1;
     return String(request.session.visits);

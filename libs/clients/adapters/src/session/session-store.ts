@@ -1,130 +1,44 @@
-import { isDeepStrictEqual } from 'node:util';
-import type { Client, Keyspace } from '@holdfast/client';
-import type { ConnectOptions } from '@holdfast/client/node';
 import { type SessionData, Store } from 'express-session';
-import { checkDefaultTtl, resolveClient, keyText, toTtl } from '../adapter-options.ts';
+import {
+  type Done,
+  HoldfastSessionStore as PlainStore,
+  type HoldfastSessionStoreOptions,
+} from './fastify-session-store.ts';
 
-/** Of sessions whose cookie ends with the browser, in milliseconds: one day. */
-const TTL_MS_DEFAULT = 24 * 60 * 60 * 1000;
-
-export interface HoldfastSessionStoreOptions extends ConnectOptions {
-  /** A client of the application, which `close` leaves open. Instead of a target. */
-  readonly client?: Client | undefined;
-  /** Default `default`. */
-  readonly keyspace?: string | undefined;
-  /** Before every key. Default `sessions/`. */
-  readonly prefix?: string | undefined;
-  /** Time to live of sessions whose cookie has none, in milliseconds. 0 and `Infinity` mean that they do not expire. Default: one day. */
-  readonly ttlMs?: number | undefined;
-}
-
-type Done<T> = (error: unknown, value?: T) => void;
+export type { HoldfastSessionStoreOptions };
 
 /**
- * A session store for `express-session` and `@fastify/session`. Sessions are JSON at `<prefix><session id>`, and end with
+ * A session store for `express-session`, which requires its own base class. Sessions are JSON at `<prefix><session id>`, and end with
  * their cookie.
  */
 export class HoldfastSessionStore extends Store {
-  readonly #client: Client;
-  readonly #ownsClient: boolean;
-  readonly #sessions: Keyspace<SessionData>;
-  readonly #prefix: string;
-  readonly #ttlMs: number;
+  readonly #store: PlainStore<SessionData>;
 
-  /**
-   * @param target as for `connect`: `holdfast://host:port[,…]` or `http://gateway`. Default: `HOLDFAST_URL`.
-   */
+  /** @param target as for `connect`: `holdfast://host:port[,…]` or `http://gateway`. Default: `HOLDFAST_URL`. */
   constructor(target?: string, options: HoldfastSessionStoreOptions = {}) {
     super();
-    const {
-      client,
-      keyspace = 'default',
-      prefix = 'sessions/',
-      ttlMs = TTL_MS_DEFAULT,
-      ...connecting
-    } = options;
-    checkDefaultTtl('ttlMs', ttlMs);
-    this.#client = resolveClient(client, target, connecting);
-    this.#ownsClient = client === undefined;
-    this.#sessions = this.#client.keyspace<SessionData>(keyspace);
-    this.#prefix = keyText(prefix);
-    this.#ttlMs = ttlMs === 0 ? Number.POSITIVE_INFINITY : ttlMs;
+    this.#store = new PlainStore(target, options);
   }
 
   override get(id: string, done: Done<SessionData | null>): void {
-    settle(
-      this.#use(id, async (key) => (await this.#sessions.get(key))?.value ?? null),
-      done,
-    );
+    this.#store.get(id, done);
   }
 
   override set(id: string, session: SessionData, done?: Done<void>): void {
-    settle(
-      this.#use(id, (key) => this.#write(key, session)),
-      done,
-    );
-  }
-
-  async #write(key: string, session: SessionData): Promise<void> {
-    const leftMs = this.#leftMs(session);
-    if (leftMs <= 0) await this.#sessions.delete(key);
-    else await this.#sessions.set(key, session, { ttlMs: toTtl(leftMs) });
+    this.#store.set(id, session, done);
   }
 
   override destroy(id: string, done?: Done<void>): void {
-    settle(
-      this.#use(id, (key) => this.#sessions.delete(key)),
-      done,
-    );
+    this.#store.destroy(id, done);
   }
 
   /** Prolongs a session that the request has not changed. A change by another request meanwhile stays. */
   override touch(id: string, session: SessionData, done?: () => void): void {
-    settle(
-      this.#use(id, (key) => this.#prolong(key, session)),
-      done,
-    );
-  }
-
-  async #prolong(key: string, session: SessionData): Promise<void> {
-    const item = await this.#sessions.get(key);
-    // Another request has saved the session since this one has read it, and has given it a cookie and an expiry of its own.
-    if (item === undefined || !isDeepStrictEqual(toStoredSession(item.value), toStoredSession(session)))
-      return;
-    const value = { ...item.value, cookie: session.cookie };
-    const ttlMs = toTtl(Math.max(1, this.#leftMs(session)));
-    await this.#sessions.compareAndSet(key, value, { ifRevision: item.revision, ttlMs });
+    this.#store.touch(id, session, done);
   }
 
   /** Closes the client, unless it belongs to the application. */
-  async close(): Promise<void> {
-    if (this.#ownsClient) await this.#client.close();
+  close(): Promise<void> {
+    return this.#store.close();
   }
-
-  /** Any other id than a string would be converted, and different users could share a session. */
-  async #use<T>(id: unknown, work: (key: string) => Promise<T>): Promise<T> {
-    if (typeof id !== 'string' || id === '')
-      throw new TypeError('a session id must be a string that is not empty');
-    return work(this.#prefix + id);
-  }
-
-  #leftMs({ cookie }: SessionData): number {
-    const { expires } = cookie;
-    // express-session documents `false` for a cookie that ends with the browser.
-    if (expires === undefined || expires === null || (expires as unknown) === false) return this.#ttlMs;
-    return new Date(expires).getTime() - Date.now();
-  }
-}
-
-/** The members of a session as they are stored, without its cookie. */
-function toStoredSession(session: SessionData): unknown {
-  return JSON.parse(JSON.stringify({ ...session, cookie: undefined }));
-}
-
-function settle<T>(work: Promise<T>, done: Done<T> | Done<void> | undefined): void {
-  const tell = done as Done<T> | undefined;
-  work.then(
-    (value) => tell?.(null, value),
-    (error: unknown) => tell?.(error),
-  );
 }

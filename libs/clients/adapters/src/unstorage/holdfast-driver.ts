@@ -127,6 +127,9 @@ export function holdfastDriver(options: HoldfastDriverOptions = {}): Driver<Hold
   }
 }
 
+// oxlint-disable-next-line import/no-default-export -- Nitro imports the default export of a driver.
+export default holdfastDriver;
+
 function asError(error: unknown): Error {
   return error instanceof Error ? error : new Error(inspect(error));
 }

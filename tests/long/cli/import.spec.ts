@@ -10,6 +10,8 @@ import { command, type Ended, startCommand } from '../../framework/command.ts';
 
 const openCluster = clusterOfFile();
 
+/** At this rate, a batch has one row, so rows are sent before the invalid line is read. */
+const PARTLY = ['--allow-repeated-keys', '--rate', '4'];
 const DAY_MS = 24 * 60 * 60 * 1000;
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-import-'));
 let cluster: LaunchedCluster;
@@ -45,9 +47,7 @@ describe.each([
     // A repeated key waits for the earlier rows, so they are stored when the invalid line stops the import.
     const repeated = { key: 'repeated', text: 'imported' };
     const file = createFile(keyspace, [...rows, repeated, repeated, repeated, {}]);
-    expect((await holdfast('import', file, '-k', keyspace, '--allow-repeated-keys')).err).toContain(
-      'is no row',
-    );
+    expect((await holdfast('import', file, '-k', keyspace, ...PARTLY)).err).toContain('is no row');
     rewind(file);
     return file;
   }
@@ -64,7 +64,7 @@ describe.each([
     await holdfast('put', 'changed', 'newer', '-k', keyspace);
     await holdfast('put', 'expiring', 'newer', '-k', keyspace);
     await holdfast('del', 'deleted', '-k', keyspace);
-    const resume = ['import', file, '-k', keyspace, '--allow-repeated-keys', '--resume'];
+    const resume = ['import', file, '-k', keyspace, ...PARTLY, '--resume'];
     const read = (): Promise<string[]> => Promise.all(['changed', 'deleted', 'expiring'].map(get));
 
     expect((await command(resume, otherEnvironment())).err).toContain('another token or kind of address');
@@ -87,7 +87,7 @@ describe.each([
       '1 rows written\n',
     );
     const file = await importPartly(keyspace, rows);
-    const resume = ['import', file, '-k', keyspace, '--allow-repeated-keys', '--resume'];
+    const resume = ['import', file, '-k', keyspace, ...PARTLY, '--resume'];
     expect((await holdfast(...resume)).err).toMatch(/leaderless.*--rewrite/);
     expect((await holdfast(...resume, '--rewrite')).err).toContain('is no row');
   });

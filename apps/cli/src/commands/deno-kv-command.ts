@@ -41,6 +41,7 @@ async function importDenoKv(source: string, options: DenoKvOptions, output: Outp
   using progress = new Progress(output, 'import', 0, 'entries');
   let refused = 0;
   const { written } = await importRows(isUrl ? readConnectUrl(source, token ?? '') : readSqliteFile(source), {
+    mayReorder: false,
     store,
     keyspace,
     keyspaceId: described?.id,

@@ -252,7 +252,7 @@ interface Run {
 async function writeRows(
   records: Records,
   { checkpoint, input, refusals, ...run }: Run,
-  { rate }: ImportOptions,
+  { rate, allowRepeatedKeys }: ImportOptions,
   output: Output,
 ): Promise<Counts> {
   using progress = new Progress(output, 'import', input.size, 'rows');
@@ -263,6 +263,7 @@ async function writeRows(
   try {
     const counts = await importRows(records, {
       ...run,
+      mayReorder: allowRepeatedKeys === true && !(await run.store.mayHaveUniqueIndex(run.keyspace)),
       journal: checkpoint,
       rowsPerSecond: rate,
       stopped: () => interrupted,

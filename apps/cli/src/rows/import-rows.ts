@@ -41,7 +41,7 @@ export interface ImportCounts {
 
 export interface ImportOptions extends Pick<
   WriteRowsOptions<Numbered>,
-  'skip' | 'rowsPerSecond' | 'onRefused' | 'onProgress' | 'stopped'
+  'mayReorder' | 'skip' | 'rowsPerSecond' | 'onRefused' | 'onProgress' | 'stopped'
 > {
   readonly store: ClientStore;
   readonly keyspace: string;

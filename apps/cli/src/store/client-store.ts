@@ -82,6 +82,16 @@ export class ClientStore implements AsyncDisposable {
     }
   }
 
+  /** False only if the keyspace is known to have none. A token can lack the right to list the indexes. */
+  async mayHaveUniqueIndex(keyspace: string): Promise<boolean> {
+    try {
+      return (await this.#client.indexes.list(keyspace)).some(({ unique }) => unique);
+    } catch (error) {
+      if (error instanceof HoldfastError) return true;
+      throw error;
+    }
+  }
+
   /** Undefined when the key has no value. */
   async get(
     keyspace: string,

@@ -32,7 +32,6 @@ export { parseTime } from './parse-time.ts';
 export { splitLines } from './split-lines.ts';
 export {
   type Counted,
-  IMPORT_BATCH_ROWS_MAX,
   type Refusal,
   type WriteFailure,
   type WriteOutcome,

@@ -43,6 +43,11 @@ export interface WriteRowsOptions<Row> {
   readonly batchBytesMax: number;
   /** The most batches in flight. With 1, the input is read only between batches. */
   readonly concurrency: number;
+  /**
+   * Lets a row overtake nearby rows with other keys, so that a repeated key does not end a batch. With a unique index, the row can then
+   * take a value that an earlier row needs.
+   */
+  readonly mayReorder: boolean;
   /** The number of records at the start of the input that are ignored. Defaults to 0. */
   readonly skip?: number;
   /** By default, there is no limit. */
@@ -75,15 +80,25 @@ export function writeRows<Row extends SourceRow>(
   return new BatchWriter(options).run(rows);
 }
 
-class Batch<Row> {
-  readonly rows: Counted<Row>[] = [];
-  readonly keys = new Set<string>();
-  /** The records that were unreadable. */
+/** Consecutive records of the input. Progress and refusals are reported for all of them together. */
+class Chunk<Row> {
+  /** The first row of each key, then the second one of each, and so on. */
+  readonly batches = [new Map<string, Counted<Row>>()];
   readonly refusals: Refusal[] = [];
   bytes = 0;
+  length = 0;
 
-  get length(): number {
-    return this.rows.length + this.refusals.length;
+  add(key: string, row: Counted<Row>, bytes: number): void {
+    const batch = this.batches.find((one) => !one.has(key));
+    if (batch === undefined) this.batches.push(new Map([[key, row]]));
+    else batch.set(key, row);
+    this.bytes += bytes;
+    this.length++;
+  }
+
+  addUnreadable({ line, reason }: Unreadable): void {
+    this.refusals.push({ line, code: 'HF_BAD_REQUEST', message: reason });
+    this.length++;
   }
 }
 
@@ -93,7 +108,8 @@ class BatchWriter<Row extends SourceRow> {
   readonly #options: WriteRowsOptions<Row>;
   /** In the order of the input. No two of them have a key in common. */
   readonly #inFlight: {
-    readonly batch: Batch<Row>;
+    readonly chunk: Chunk<Row>;
+    readonly batch: ReadonlyMap<string, Counted<Row>>;
     readonly lastRow: number;
     readonly failures: Promise<Failures<Row>>;
   }[] = [];
@@ -111,32 +127,32 @@ class BatchWriter<Row extends SourceRow> {
       keyOf,
       sizeOf,
       batchBytesMax,
+      mayReorder,
       skip = 0,
       rowsPerSecond = Number.POSITIVE_INFINITY,
       stopped,
     } = this.#options;
     // Four batches per second keep a limited rate even.
     const rowsMax = Math.max(1, Math.min(IMPORT_BATCH_ROWS_MAX, Math.ceil(rowsPerSecond / 4)));
-    let batch = new Batch<Row>();
+    let chunk = new Chunk<Row>();
     const flush = async (): Promise<void> => {
-      if (batch.length > 0) await this.#send(batch);
-      batch = new Batch();
+      if (chunk.length > 0) await this.#send(chunk);
+      chunk = new Chunk();
     };
     let number = 0;
     try {
       for await (const row of rows) {
         if (++number <= skip) continue;
         if (stopped?.() === true) break;
-        if (batch.length >= rowsMax) await flush();
+        if (chunk.length >= rowsMax) await flush();
         if ('reason' in row) {
-          batch.refusals.push({ line: row.line, code: 'HF_BAD_REQUEST', message: row.reason });
+          chunk.addUnreadable(row);
           continue;
         }
         const [key, size] = [keyOf(row), sizeOf(row)];
-        if ((batch.bytes > 0 && batch.bytes + size > batchBytesMax) || batch.keys.has(key)) await flush();
-        batch.rows.push({ ...row, number });
-        batch.keys.add(key);
-        batch.bytes += size;
+        const isFull = chunk.bytes > 0 && chunk.bytes + size > batchBytesMax;
+        if (isFull || (!mayReorder && chunk.batches[0].has(key))) await flush();
+        chunk.add(key, { ...row, number }, size);
       }
       await flush();
       while (this.#inFlight.length > 0) await this.#settleOldest();
@@ -146,34 +162,39 @@ class BatchWriter<Row extends SourceRow> {
     }
   }
 
-  async #send(batch: Batch<Row>): Promise<void> {
+  async #send(chunk: Chunk<Row>): Promise<void> {
     const { concurrency, skip = 0, rowsPerSecond, onSending } = this.#options;
-    const keys = [...batch.keys];
-    const sharesKey = (): boolean =>
-      this.#inFlight.some((other) => keys.some((key) => other.batch.keys.has(key)));
-    while (this.#inFlight.length >= concurrency || sharesKey()) await this.#settleOldest();
-    if (rowsPerSecond !== undefined)
-      await sleep(this.#startedMs + (this.#sent / rowsPerSecond) * 1000 - performance.now());
-    this.#sent += batch.length;
+    const sent = this.#sent;
+    this.#sent += chunk.length;
     const lastRow = skip + this.#sent;
-    onSending?.(lastRow);
-    const failures = this.#write(batch.rows);
-    // Its error is thrown when the batch is settled.
-    failures.catch(() => undefined);
-    this.#inFlight.push({ batch, lastRow, failures });
-    if (concurrency === 1) await this.#settleOldest();
+    for (const batch of chunk.batches) {
+      const keys = [...batch.keys()];
+      const sharesKey = (): boolean =>
+        this.#inFlight.some((other) => keys.some((key) => other.batch.has(key)));
+      while (this.#inFlight.length >= concurrency || sharesKey()) await this.#settleOldest();
+      if (rowsPerSecond !== undefined)
+        await sleep(this.#startedMs + (sent / rowsPerSecond) * 1000 - performance.now());
+      onSending?.(lastRow);
+      const failures = this.#write([...batch.values()]);
+      // Its error is thrown when the batch is settled.
+      failures.catch(() => undefined);
+      this.#inFlight.push({ chunk, batch, lastRow, failures });
+      if (concurrency === 1) await this.#settleOldest();
+    }
   }
 
   async #settleOldest(): Promise<void> {
     const [oldest] = this.#inFlight.splice(0, 1);
-    const { batch, lastRow } = oldest;
+    const { chunk, batch, lastRow } = oldest;
     const failures = await oldest.failures;
-    const taken = batch.rows.filter((row) => failures.get(row)?.code === 'HF_NOT_UNIQUE');
+    const taken = [...batch.values()].filter((row) => failures.get(row)?.code === 'HF_NOT_UNIQUE');
     for (const row of taken) failures.delete(row);
     const refusals = [...failures, ...(await this.#writeInOrder(taken))].map(
       ([{ line }, { code, message }]) => ({ line, code, message }),
     );
-    for (const refusal of [...batch.refusals, ...refusals].sort((a, b) => a.line - b.line))
+    chunk.refusals.push(...refusals);
+    if (batch !== chunk.batches.at(-1)) return;
+    for (const refusal of chunk.refusals.toSorted((a, b) => a.line - b.line))
       this.#options.onRefused(refusal);
     this.#options.onProgress?.(lastRow);
   }

@@ -1,5 +1,4 @@
 import {
-  IMPORT_BATCH_ROWS_MAX,
   type KeyedDocument,
   type Refusal,
   type Unreadable,
@@ -42,12 +41,14 @@ export async function writeDocuments(
       `${unknown.message}. Further rows of the lines ${Math.min(...lines)} to ${Math.max(...lines)} may have been written`,
     );
   };
-  await writeRows<KeyedDocument>(postponeRepeatedKeys(records), {
+  await writeRows<KeyedDocument>(records, {
     write,
     keyOf: ({ key }) => key,
     sizeOf,
     batchBytesMax: BATCH_BYTES,
     concurrency: 1,
+    // A request for each repeated key would exceed the rate that the admin app allows.
+    mayReorder: true,
     onRefused,
   });
 }
@@ -62,32 +63,6 @@ function toOutcome(failure: RequestError | undefined): WriteOutcome {
   const { code, message, status, isRetryable } = failure;
   const isFatal = isRetryable || status >= 500 || status === 401 || code === 'HF_KEYSPACE_NOT_FOUND';
   return { code, message, retryable: isRetryable, fatal: isFatal ? failure : undefined };
-}
-
-/**
- * Reorders nearby records: the first of each key, then the second of each, and so on. A repeated key ends a batch, so a file that is
- * sorted by its keys would otherwise take a request for each repetition, and the admin app limits the rate of requests.
- */
-async function* postponeRepeatedKeys(
-  records: AsyncIterable<KeyedDocument | Unreadable>,
-): AsyncGenerator<KeyedDocument | Unreadable> {
-  const byOccurrence: (KeyedDocument | Unreadable)[][] = [];
-  const occurrences = new Map<string, number>();
-  let [rows, bytes] = [0, 0];
-  for await (const record of records) {
-    let earlier = 0;
-    if (!('reason' in record)) {
-      earlier = occurrences.get(record.key) ?? 0;
-      occurrences.set(record.key, earlier + 1);
-      bytes += sizeOf(record);
-    }
-    (byOccurrence[earlier] ??= []).push(record);
-    if (++rows < IMPORT_BATCH_ROWS_MAX && bytes < BATCH_BYTES) continue;
-    yield* byOccurrence.splice(0).flat();
-    occurrences.clear();
-    [rows, bytes] = [0, 0];
-  }
-  yield* byOccurrence.flat();
 }
 
 /** The failure of each row; undefined if it was written. After a lost response, it is sent again with the same idempotency key. */

@@ -29,6 +29,8 @@ const PLAIN_BOOLEAN = /^(?:t|f|[tT]rue|[fF]alse|TRUE|FALSE)$/;
 const TIMESTAMP = /^(\d{4}-\d\d-\d\d)([ T])(\d\d:\d\d:\d\d)(\.\d+)?(Z|[+-]\d\d(?::?[0-5]\d){0,2})?$/;
 /** A bracket or a comma, an element in quotes, or one without. */
 const ARRAY_TOKEN = /[{},]|"((?:[^"\\]|\\.)*)"|[^{},"\\\s]+/sy;
+/** Tells an array from one word in braces, such as a GUID or a placeholder. */
+const ARRAY_SYNTAX = /[,"]|\{(?:NULL)?\}/;
 
 /** The JSON text of a cell; undefined if it is not of the type. */
 export function convertCell(type: ColumnType, text: string): string | undefined {
@@ -62,18 +64,22 @@ export class ColumnInference {
   #types: readonly ColumnType[] = COLUMN_TYPES;
   #isEmpty = true;
   #hasStructure = false;
+  #hasArraySyntax = false;
 
   /** @param cell not null */
   add(cell: Cell): void {
     this.#isEmpty = false;
     this.#hasStructure ||= cell.text.startsWith('{') || cell.text.startsWith('[');
+    this.#hasArraySyntax ||= ARRAY_SYNTAX.test(cell.text);
     if (this.#types.length > 1) this.#types = this.#types.filter((type) => looksLike(type, cell));
   }
 
   /** The preferred one is first. */
   get types(): readonly ColumnType[] {
+    if (this.#isEmpty) return ['string'];
     // Digits in quotes are JSON too, but a column of them is text.
-    return this.#isEmpty ? ['string'] : this.#types.filter((type) => type !== 'json' || this.#hasStructure);
+    const types = this.#types.filter((type) => type !== 'json' || this.#hasStructure);
+    return types[0] === 'string[]' && !this.#hasArraySyntax ? ['string', 'string[]'] : types;
   }
 }
 

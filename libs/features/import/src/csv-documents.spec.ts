@@ -26,6 +26,9 @@ it.each([
   [['{}', '"{1,NULL}"', '"{{1},{2}}"'], 'number[] [] [1,null] [[1],[2]]'],
   [['{007}', String.raw`"{""a, \""b"",""NULL""}"`], String.raw`string[] ["007"] ["a, \"b","NULL"]`],
   [['"{""2026-01-02 03:04:05+00""}"'], 'timestamp[] ["2026-01-02T03:04:05Z"]'],
+  [['{3F2504E0-4F89-11D3-9A0C-0305E82C3301}'], 'string "{3F2504E0-4F89-11D3-9A0C-0305E82C3301}"'],
+  [['{name}', '{{name}}'], 'string "{name}" "{{name}}"'],
+  [['{a}', '{}'], 'string[] ["a"] []'],
   [['{a b}', '{a}'], 'string "{a b}" "{a}"'],
   [
     ['2026-01-01 00:04:05.123456+05:30', '1800-01-01 00:00:00-00:25:21'],
@@ -62,6 +65,7 @@ it.each<[object, readonly string[], string]>([
   [{ type: 'array', items: { type: 'string' } }, ['{}', '{1}', '"[""2""]"'], 'string[] [] ["1"] ["2"]'],
   [{ type: 'array', items: { type: 'string' } }, ['{}'], 'string[] []'],
   [{ type: 'array', items: { type: 'object' } }, ['[{}]'], 'json [{}]'],
+  [{ type: 'array' }, ['{a}'], 'string[] ["a"]'],
   [{ type: 'object' }, ['{}'], 'json {}'],
 ])('takes the type of the schema %j for %j', async (a, fields, expected) => {
   const schema = Schema.compile(createDefinition(JSON.stringify({ properties: { a } })));
@@ -87,4 +91,11 @@ it.each<[string, CsvOptions, readonly string[]]>([
   for await (const record of readCsvRecords(open(), await chooseColumns(open(), options), options))
     records.push(`${record.line} ${'reason' in record ? record.reason : record.text}`);
   expect(records).toEqual(expected);
+});
+
+it('names the remedy for a formula and for a comma in a number', async () => {
+  await expect(read(['="007"'])).rejects.toThrow(/^line 2: .*write "007"/);
+  const column = { name: 'a', type: 'number', source: 'option', keepsNull: false } as const;
+  const records = readCsvRecords(Readable.from([Buffer.from('a\n"1,234"')]), [column], {});
+  expect((await records.next()).value).toHaveProperty('reason', expect.stringContaining('--decimal'));
 });

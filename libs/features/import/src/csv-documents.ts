@@ -99,6 +99,11 @@ export async function* readCsvRecords(
         };
       const text = type === 'number' && decimal === ',' ? toDecimalPoint(cells[i].text) : cells[i].text;
       const json = isMissing ? 'null' : text === undefined ? undefined : convertCell(type, text);
+      if (json === undefined && type === 'number' && /^[+-]?\d[\d\s]*[.,][\d.,]+$/.test(cells[i].text))
+        return {
+          line,
+          reason: `its field ${JSON.stringify(name)} is not of the type number: choose the decimal separator with --decimal, or remove the separators of thousands`,
+        };
       if (json === undefined)
         return { line, reason: `its field ${JSON.stringify(name)} is not of the type ${type}` };
       if (keepsNull || !isMissing) members.push(prefixes[i] + json);

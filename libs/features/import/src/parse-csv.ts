@@ -85,6 +85,10 @@ async function* parseText<T>(
       const limit = CSV_RECORD_BYTES_MAX.toLocaleString('en-US');
       throw new InputError(`line ${line}: the record has more than ${limit} bytes, or a quote is not closed`);
     }
+    if (error instanceof CsvError && error.code === 'INVALID_OPENING_QUOTE')
+      throw new InputError(
+        `line ${parser.info.lines - surplusLines}: a field has a quote, but does not begin with one: put the field in quotes and double those inside it, or write "007" for a formula such as ="007"`,
+      );
     if (error)
       throw new InputError(
         error.message.replace(/(?<= line )\d+/, (line) => String(Number(line) - surplusLines)),

@@ -329,7 +329,8 @@ export function findViolations(file: SourceFile, owner: PackageFacts): string[] 
     for (const { name, line } of reading.banned) report(line, `${name} does not exist for a core`);
   }
   if (owner.folder.startsWith('libs/') && inside.startsWith('src/')) {
-    if (reading.defaultExport) report(1, 'a default export');
+    // Nitro imports the default export of a driver.
+    if (reading.defaultExport && inside !== 'src/unstorage/holdfast-driver.ts') report(1, 'a default export');
     if (inside !== 'src/index.ts' && /(^|\/)index\.ts$/.test(inside)) report(1, 'an index.ts below src');
     if (inside !== 'src/index.ts' && reading.reexports)
       report(1, 're-exports: src/index.ts is the only barrel');

@@ -359,9 +359,9 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
     const found = await schedules.get('exact');
     await schedules.delete('exact');
     expect(found?.queue).toBe('q');
-    expect(() => found?.body).toThrow('1234567890123456789');
+    expect(() => found?.body).toThrow('more digits');
     // A copy without the body would erase it in a later put.
-    expect(() => ({ ...found })).toThrow('1234567890123456789');
+    expect(() => ({ ...found })).toThrow('more digits');
   });
 
   it('manages schedules', async () => {

@@ -10,7 +10,7 @@ import { command, type Ended, startCommand } from '../../framework/command.ts';
 
 const openCluster = clusterOfFile();
 
-/** At this rate, a batch has one row, so rows are sent before the invalid line is read. */
+/** At this rate, a batch has one row, so rows are sent before the input ends. */
 const PARTLY = ['--allow-repeated-keys', '--rate', '4'];
 const DAY_MS = 24 * 60 * 60 * 1000;
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-import-'));
@@ -125,13 +125,9 @@ describe.each([
     await holdfast('keyspace', 'create', keyspace);
     const path = join(folder, keyspace);
     execFileSync('mkfifo', [path]);
-    const { ended } = startCommand(
-      folder,
-      ['import', path, '-k', keyspace, '--allow-repeated-keys'],
-      environment(),
-    );
+    const { ended } = startCommand(folder, ['import', path, '-k', keyspace, ...PARTLY], environment());
     const pipe = createWriteStream(path);
-    // A repeated key sends the batch before it.
+    // The second row sends the batch of the first.
     pipe.write('{"key":"a","text":"x"}\n'.repeat(2));
     await expect
       .poll(async () => (await holdfast('get', 'a', '-k', keyspace)).out, { timeout: WAIT_MS_MAX })

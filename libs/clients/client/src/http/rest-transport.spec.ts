@@ -428,7 +428,7 @@ describe('a lookup', () => {
     expect(await clock.settle(client.operation('k'))).toBeUndefined();
   });
 
-  it.each([{ operation: 'dance' }, { revision: 'x' }, { expires_at: 'soon' }, { code: 'HF_OF_TOMORROW' }])(
+  it.each([{ operation: 'dance' }, { revision: 'x' }, { expires_at: 'soon' }, { code: 7 }])(
     'is not answered by %j',
     async (odd) => {
       http.answers = [told(odd)];

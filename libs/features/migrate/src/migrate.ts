@@ -51,8 +51,6 @@ export interface MigrateOptions extends Decisions {
   readonly random: Random;
   /** The keyspace of the records and the lock. It is created if needed. */
   readonly keyspace: string;
-  /** Apply no migration with a higher number. */
-  readonly to?: number | undefined;
   /** Longest wait for the lock, in milliseconds. Default: no limit. */
   readonly waitMs?: number | undefined;
   readonly onEvent?: (event: MigrateEvent) => void;
@@ -110,7 +108,7 @@ export async function migrate(
   migrations: readonly Migration[],
   options: MigrateOptions,
 ): Promise<number> {
-  const { keyspace, to = Number.POSITIVE_INFINITY, waitMs, lastRestore, onEvent } = options;
+  const { keyspace, waitMs, lastRestore, onEvent } = options;
   const effects = migrations.flatMap(({ steps }) => steps.map(toEffect));
   const used = new Set([keyspace, ...effects.flatMap((one) => [one.keyspace, ...(one.sources ?? [])])]);
   const plan = async () => {
@@ -118,11 +116,8 @@ export async function migrate(
     const isOutdated =
       lastRestore !== undefined && (await findRestoredAfter(client, used, lastRestore)) !== undefined;
     const decisions = isOutdated ? { ...options, reapply: [], markApplied: [] } : options;
-    const runs = planRuns(migrations, history, decisions, new Date(options.wallMs()).toISOString());
-    return {
-      pending: runs.filter(({ migration }) => migration.version <= to),
-      restoredAt: history.restoredAt,
-    };
+    const pending = planRuns(migrations, history, decisions, new Date(options.wallMs()).toISOString());
+    return { pending, restoredAt: history.restoredAt };
   };
   if ((await plan()).pending.length === 0) return 0;
   if ((await client.keyspaces.describe(keyspace)) === undefined) await client.keyspaces.create(keyspace);

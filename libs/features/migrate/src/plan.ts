@@ -6,8 +6,10 @@ import { type Assessment, rewind } from './restore-impact.ts';
 import { type History, isInDoubt } from './records.ts';
 import type { IfReplaced } from './batches.ts';
 
-/** What an operator has decided about migrations that cannot simply run. */
+/** What an operator has decided about a run, and about migrations that cannot simply run. */
 export interface Decisions {
+  /** Apply no migration with a higher number. */
+  readonly to?: number | undefined;
   /** Continue a statement that was edited after it had changed some of its rows. */
   readonly acceptsEdit?: boolean | undefined;
   /** For a statement whose keyspace was created again or restored after some of its batches. Default: the run fails. */
@@ -44,7 +46,13 @@ export function listUndone(assessments: readonly Assessment[]): ReadonlySet<numb
 export function planRuns(
   migrations: readonly Migration[],
   { assessments, revisions, restoredAt, undecided, keyspaces }: History,
-  { acceptsEdit = false, ifReplaced, reapply = [], markApplied = [] }: Decisions,
+  {
+    acceptsEdit = false,
+    ifReplaced,
+    reapply = [],
+    markApplied = [],
+    to = Number.POSITIVE_INFINITY,
+  }: Decisions,
   now: string,
 ): readonly PlannedRun[] {
   for (const number of [...reapply, ...markApplied]) {
@@ -109,10 +117,11 @@ export function planRuns(
       `${file}: a restore ${verb}: ${places}. Run them again with --reapply ${[...reapply, version].join()}, or ${alternative}`,
     );
   });
-  if (restoredAt > 0) checkKeyspaces(runs, byVersion, keyspaces);
+  const due = runs.filter(({ migration }) => migration.version <= to);
+  if (restoredAt > 0) checkKeyspaces(due, byVersion, keyspaces);
   // Only the last decision ends the doubt, so that an interrupted run asks about the remaining migrations again.
   const last = runs.findLast(({ migration: { version } }) => [...reapply, ...markApplied].includes(version));
-  return runs.map((run) =>
+  return due.map((run) =>
     run === last && run.record !== undefined
       ? { ...run, record: { ...run.record, settled: restoredAt } }
       : run,
@@ -134,7 +143,7 @@ function checkKeyspaces(
     for (const [i, { action, line }] of migration.steps.entries()) {
       if (i < (record?.done.length ?? 0) || record?.kept?.[i] !== undefined) continue;
       if (action.kind === 'createKeyspace') existing.add(action.keyspace);
-      const isOptional = action.kind === 'dropKeyspace' && action.ifExists;
+      const isOptional = action.kind === 'dropKeyspace' && action.isConditional;
       const used = isOptional ? [] : [action.keyspace, ...(action.kind === 'change' ? action.sources : [])];
       const missing = used.find((name) => !existing.has(name));
       if (action.kind === 'dropKeyspace') existing.delete(action.keyspace);

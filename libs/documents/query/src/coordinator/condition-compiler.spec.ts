@@ -1,5 +1,5 @@
 import { pureKernels, utf8 } from '@holdfast/io';
-import type { Operation, Transport } from '@holdfast/transport';
+import type { Operation, OpSink, Transport } from '@holdfast/transport';
 import { Condition, OpKind } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { encodeFieldCondition } from '../bind/field-condition.ts';
@@ -26,7 +26,7 @@ function createCompiler(get: SchemaCatalog['get'] = () => NO_SCHEMA) {
       turn++;
       task();
     });
-  const submit: Transport['submit'] = (_, sink) => void sink.done({} as never, 0);
+  const submit = (_: Operation, sink: OpSink): void => sink.done({} as never, 0);
   const inner = {
     deadlineMs: 5000,
     clock: { defer, monotonicMs: () => turn },

@@ -62,6 +62,8 @@ type FieldCheck = Pick<RequestedCheck, 'keyspace' | 'key' | 'value'>;
 interface Compiled {
   readonly value: Uint8Array;
   readonly keyspaceId: number | undefined;
+  /** Why the value has no program. */
+  readonly refusal?: HoldfastError;
 }
 
 /** One write. It is sent at once, unless a schema is not cached or this turn of the event loop has compiled enough. */
@@ -143,7 +145,6 @@ class ConditionalWrite implements Ticket, OpSink {
     );
     const schemas = areCached(requested) ? requested : await awaitSchemas(requested);
     const compiled: Compiled[] = [];
-    this.#refusal = undefined;
     for (const { keyspace = this.#operation.keyspace, value: source = EMPTY_BYTES } of this.#checks) {
       if (compiled.length > 0 || source.length > SHORT_SOURCE_BYTES) {
         while (pacer.isOver) await this.#pause();
@@ -151,8 +152,9 @@ class ConditionalWrite implements Ticket, OpSink {
       }
       if (this.#sink === undefined) return;
       const schema = schemas.get(keyspace) ?? NO_SCHEMA;
-      compiled.push({ value: this.#toProgram(source, keyspace, schema), keyspaceId: schema.keyspaceId });
+      compiled.push(this.#compile(source, keyspace, schema));
     }
+    this.#refusal = compiled.find(({ refusal }) => refusal !== undefined)?.refusal;
     const operation = this.#toOperation(compiled);
     // A cached schema may lack a new field.
     if (this.#refusal !== undefined && !isLatest) return this.#send(true);
@@ -184,13 +186,16 @@ class ConditionalWrite implements Ticket, OpSink {
       return { ...operation, where, keyspaceId: operation.keyspaceId ?? keyspaceId } as Operation;
     }
     let next = 0;
-    const checks = operation.transaction.checks.map((check) =>
-      isOnFields(check) ? { ...check, ...compiled[next++] } : check,
-    );
+    const checks = operation.transaction.checks.map((check) => {
+      if (!isOnFields(check)) return check;
+      const { value, keyspaceId } = compiled[next++];
+      return { ...check, value, keyspaceId };
+    });
     return { ...operation, transaction: { ...operation.transaction, checks } };
   }
 
-  #toProgram(source: Uint8Array, keyspace: Keyspace, schema: KeyspaceSchema): Uint8Array {
+  #compile(source: Uint8Array, keyspace: Keyspace, schema: KeyspaceSchema): Compiled {
+    const { keyspaceId } = schema;
     const { kernels, transport } = this.#context;
     const fingerprint = kernels.sha256(source).subarray(0, FINGERPRINT_BYTES);
     const name =
@@ -198,13 +203,10 @@ class ConditionalWrite implements Ticket, OpSink {
         ? keyspace
         : (transport.knownKeyspaces?.keyspace(keyspace)?.name ?? 'the keyspace');
     try {
-      return concatBytes([
-        fingerprint,
-        compileWithSchema(decodeFieldCondition(source), name, schema).program,
-      ]);
+      const { program } = compileWithSchema(decodeFieldCondition(source), name, schema);
+      return { value: concatBytes([fingerprint, program]), keyspaceId };
     } catch (error) {
-      this.#refusal ??= toConditionError(error);
-      return fingerprint;
+      return { value: fingerprint, keyspaceId, refusal: toConditionError(error) };
     }
   }
 }

@@ -473,6 +473,12 @@ const REKEY = CREATE + copy('a', 't') + CLEAR + copy('t', 'a');
 it.each([
   ['its source was cleared', 'b', [CREATE + copy('a', 't') + CLEAR + copy('t', 'b') + DROP], 'a'],
   ['its temporary name is in use', 'a', [REKEY + DROP, CREATE + copy('b', 't')], 't'],
+  [
+    'other rows have moved to that name',
+    'a',
+    [REKEY + DROP, `${CREATE + copy('b', 't')} DELETE FROM b WHERE TRUE`],
+    't, b',
+  ],
   ['its target has changed', 'a', [copy('a', 'b'), increment('b')], 'b'],
 ])('refuses even a requested repetition of a copy if %s', FULL_SCALE_ONLY, (_, restored, files, obstacle) =>
   World.test(async (world) => {
@@ -505,5 +511,33 @@ it(
     await world.client.keyspaces.delete('t');
     expect(await world.migrate()).toBe(2);
     expect(await world.client.keyspace('t').count()).toBe(1);
+  }),
+);
+
+it(
+  'creates a keyspace again that was deleted together with the rollback of its release',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    await world.migrate({
+      '2.sql': CREATE,
+      '3.sql': `${increment('a')} INSERT INTO t (_key, n) VALUES ('k', 1)`,
+    });
+    await world.client.keyspaces.delete('t');
+    expect(await world.migrate()).toBe(0);
+    expect(await world.runCommand(await world.restore('a'))).toBe(2);
+    expect([await world.client.keyspace('t').count(), await world.counters()]).toEqual([1, [1, 0]]);
+  }),
+);
+
+it(
+  'refuses a correction that would run after a later migration of its keyspace',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    await world.migrate({ '2.sql': CLEAR, '3.sql': increment('b') });
+    await world.restore('a');
+    for (const corrected of [copy('a', 'b'), copy('b', 'a')])
+      await expect(world.migrate({ '2.sql': corrected })).rejects.toThrow('3.sql');
+    await world.restore('b');
+    expect(await world.migrate()).toBe(2);
   }),
 );

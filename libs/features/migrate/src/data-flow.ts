@@ -45,7 +45,8 @@ export function judgeStatements(
   exists: (name: string) => boolean,
 ): readonly Verdict[] {
   const accesses = resolveNames(statements, exists);
-  const rebuilt = new Set([...new Set(accesses.map(({ target }) => target))].filter(needsRebuilding));
+  const targets = [...new Set(accesses.map(({ target }) => target))];
+  const rebuilt = new Set(targets.filter((one) => needsRebuilding(one, targets)));
   const states = accesses.map((access): StatementState => {
     const { effect, target, sources, isSuperseded } = access;
     const state = access.judge(target.name, effect);
@@ -109,36 +110,46 @@ function resolveNames(
   });
 }
 
-/** Whether migrations have filled this deleted keyspace, and it has exchanged rows with one that is back at a time before its creation. */
-function needsRebuilding(keyspace: Keyspace): boolean {
+/**
+ * Whether a deleted keyspace was created after a moment to which another one has returned. If a migration has dropped it, only the
+ * keyspaces count with which it has exchanged rows, because its result is in those.
+ *
+ * @param all the keyspaces that the migrations have written
+ */
+function needsRebuilding(keyspace: Keyspace, all: readonly Keyspace[]): boolean {
   const { exists, creation, users } = keyspace;
+  if (exists || creation === undefined) return false;
+  const has = (kind: Effect['kind']): boolean =>
+    users.some(({ target, effect }) => target === keyspace && effect.kind === kind);
+  // A source that only the application has filled would be empty.
+  if (!has('change') && users.some(({ sources }) => sources.includes(keyspace))) return false;
+  const isBefore = (user: Access, others: readonly Keyspace[]): boolean =>
+    others.some(({ name }) => user.judge(name, creation) === 'undone');
   return (
-    !exists &&
-    creation !== undefined &&
-    users.some(({ target, effect }) => target === keyspace && effect.kind === 'change') &&
-    users.some((user) =>
-      [user.target, ...user.sources].some(({ name }) => user.judge(name, creation) === 'undone'),
-    )
+    users.some((user) => isBefore(user, [user.target, ...user.sources])) ||
+    (!has('dropKeyspace') && isBefore(users[0], all))
   );
 }
 
 /** A set of statements. */
 class Conflicts {
-  readonly #written = new Set<Keyspace>();
-  /** For each source, the keyspaces into which it was copied. */
-  readonly #copies = new Map<Keyspace, Set<Keyspace>>();
+  /** For each keyspace, the targets of the statements that write it, or that read it, with all that those conflict with in turn. */
+  readonly #ofWriters = new Map<Keyspace, ReadonlySet<Keyspace>>();
+  readonly #ofReaders = new Map<Keyspace, ReadonlySet<Keyspace>>();
 
-  add({ target, sources }: Access): void {
-    this.#written.add(target);
-    for (const source of sources)
-      this.#copies.set(source, (this.#copies.get(source) ?? new Set<Keyspace>()).add(target));
+  add(access: Access): void {
+    const affected = [access.target, ...this.find(access)];
+    this.#ofWriters.set(access.target, new Set(affected));
+    for (const source of access.sources)
+      this.#ofReaders.set(source, new Set([...(this.#ofReaders.get(source) ?? []), ...affected]));
   }
 
-  /** The targets of the statements that conflict with this one. */
+  /** The targets of the statements that conflict with this one, directly or through others. */
   find({ target, sources }: Access): readonly Keyspace[] {
-    return [
-      ...[target, ...sources].filter((one) => this.#written.has(one)),
-      ...(this.#copies.get(target) ?? []),
+    const sets = [
+      ...[target, ...sources].map((one) => this.#ofWriters.get(one)),
+      this.#ofReaders.get(target),
     ];
+    return sets.flatMap((set) => [...(set ?? [])]);
   }
 }

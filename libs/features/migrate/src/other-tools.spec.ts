@@ -137,6 +137,9 @@ it.each([
 it('refuses a file that has only a down section', () =>
   expect(() => parse({ '1.sql': `-- Down Migration\n${DOWN}` })).toThrow('1.sql:1:'));
 
+it('refuses a down file with another number than its up file', () =>
+  expect(() => parse({ '1_a_up.sql': UP, '2_a_down.sql': DOWN })).toThrow('2_a_down.sql'));
+
 it('refuses a down file without its up file among pairs', () =>
   expect(() => parse({ '1-a-up.sql': UP, '1-a-down.sql': DOWN, '2-b-down.sql': DOWN })).toThrow(
     '2-b-down.sql',
@@ -152,6 +155,9 @@ it.each([
   ['1.sql', `-- +mig Down\n${DELETE}`],
   ['1.sql', `-- +goose Up\n${UP};\n-- +goose Up\n${DOWN}`],
   ['1.sql', `-- migrate:up\n${UP};\n-- To roll this back, or to undo it:\n${DOWN}`],
+  ['1.sql', `-- migrate:up\n${INSERT};\n-- Down migration: deactivate the rows\n${update('SET n = 0')}`],
+  ['1.sql', `${UP};\n-- migrate:down is empty\n${INSERT};\n-- migrate:down`],
+  ['1.sql', `${UP};\n-- +goose Down\n-- goose Up\n${INSERT}`],
   ['1.up.sql', `-- up\n${INSERT};\n-- down\n${INSERT};`],
 ])('lets no prose begin or end a section of %s: %j', (file, text) =>
   expect(() => parse({ [file]: text })).toThrow(/sql:\d: /),

@@ -54,8 +54,9 @@ export function selectUpFiles(names: readonly string[]): readonly string[] {
     );
   const files = names.filter(isSql);
   const toStem = (name: string): string => name.replace(/(?:[._-](?:up|down|undo|rollback))?\.sql$/i, '');
-  const hasPairs = files.some(
-    (file) => /[._-]up\.sql$/i.test(file) && files.includes(`${file.slice(0, -'up.sql'.length)}down.sql`),
+  const descriptions = files.map((file) => file.replace(/^\d+/, ''));
+  const hasPairs = descriptions.some(
+    (one) => /[._-]up\.sql$/i.test(one) && descriptions.includes(`${one.slice(0, -'up.sql'.length)}down.sql`),
   );
   return files.filter((file) => {
     const separator = DOWN_FILE.exec(file)?.[1];
@@ -141,7 +142,8 @@ export function removeDownSections(file: string, source: string): UpSections {
       [isDeclared, isInUpSection] = [true, false];
     } else if (DOWN_WORD.test(marker) && (hasStatement || mentionsUp || TITLE.test(marker))) {
       // Under a declaration, a sentence is probably prose, so its statements decide.
-      if (isRemark() || (isDeclared && !TITLE.test(marker))) hasInnerDownWord ||= hasStatement;
+      if (isRemark() || (isDeclared && !TITLE.test(marker) && marker.search(DOWN_WORD) > 0))
+        hasInnerDownWord ||= hasStatement;
       else headingAt = piece.index;
     } else if (hasStatement && mentionsDown && !isDeclared && UP_WORD.test(marker) && !isRemark()) {
       throw refuse(piece.index, MAY_END_SECTION);
@@ -173,10 +175,13 @@ function findUpMarker(
 ): number {
   for (const line of source.slice(from).matchAll(COMMENT_LINE)) {
     const [marker, at] = [toMarker(line[1]), from + line.index];
-    if (isPlain && (UP.test(marker) || DOWN.test(marker)))
-      throw refuse(at, 'this file also has "Up" and "Down" as markers: keep one kind, and reword the other');
+    if (DOWN.test(marker) || (isPlain && UP.test(marker)))
+      throw refuse(
+        at,
+        'an earlier comment has begun a down section already: keep one marker, and reword the other',
+      );
     if (UP.test(marker)) return at;
-    if (/^up\b/i.test(marker)) throw refuse(at, MAY_END_SECTION);
+    if (/^(?:goose |migrate )?up\b/i.test(marker)) throw refuse(at, MAY_END_SECTION);
   }
   return source.length;
 }

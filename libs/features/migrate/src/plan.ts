@@ -79,6 +79,7 @@ export function planRuns(
       throw undecidedError(
         `${file}: a restore has affected this migration, and it cannot be repeated, because these keyspaces are gone or have later changes: ${found.obstacles.join(', ')}. Bring them to the moment of that restore too, or repair the data yourself and record the file as applied with --mark-applied ${[...markApplied, version].join()}`,
       );
+    if (!isIntact) checkCorrection(migration, found, assessments);
     const doubtful = findDoubtfulStep(migration, found, undecided);
     if (doubtful !== undefined) {
       if (!reapply.includes(version))
@@ -114,7 +115,7 @@ export function planRuns(
         ? 'has undone only these statements'
         : 'may have undone these statements or changed what they have read, and they are not known to be safe to repeat';
     throw undecidedError(
-      `${file}: a restore ${verb}: ${places}. Run them again with --reapply ${[...reapply, version].join()}, or ${alternative}`,
+      `${file}: a restore ${verb}: ${places}. Bring all keyspaces of the file to the same moment, run these statements again with --reapply ${[...reapply, version].join()}, or ${alternative}`,
     );
   });
   const due = runs.filter(({ migration }) => migration.version <= to);
@@ -126,6 +127,33 @@ export function planRuns(
       ? { ...run, record: { ...run.record, settled: restoredAt } }
       : run,
   );
+}
+
+/**
+ * The assessment covers the statements that have run. A corrected file can use other keyspaces.
+ *
+ * @throws HoldfastError `HF_CONFLICT` if a new statement conflicts with a later migration that is still in effect
+ */
+function checkCorrection(
+  { file, version, steps }: Migration,
+  { record }: Assessment,
+  all: readonly Assessment[],
+): void {
+  const uses = ({ keyspace, sources = [] }: Effect, name: string): boolean =>
+    keyspace === name || sources.includes(name);
+  const known = new Set([...record.done, ...Object.values(record.kept ?? {}).map(({ digest }) => digest)]);
+  for (const step of steps.filter(({ digest }) => !known.has(digest))) {
+    const added = toEffect(step);
+    const later = all.find(
+      ({ record: { version: other, effects }, intact }) =>
+        other > version &&
+        intact.some((i) => uses(added, effects[i].keyspace) || uses(effects[i], added.keyspace)),
+    );
+    if (later !== undefined)
+      throw undecidedError(
+        `${file}:${step.line}: this statement shares a keyspace with ${later.record.file}, which is still in effect: roll that back too, or move the statement to a new migration`,
+      );
+  }
 }
 
 /**

@@ -116,3 +116,22 @@ it('keeps a session without an expiry for ever with a ttlMs of 0, and rejects a 
   expect([item?.value, item?.expiresAtMs]).toEqual([{ cookie: { originalMaxAge: null } }, undefined]);
   expect(() => new HoldfastSessionStore(undefined, { client, ttlMs: -1 })).toThrow(TypeError);
 });
+
+it.each(['destroy', 'regenerate'] as const)(
+  'lets no slow request of Fastify bring a session back after %s',
+  async (method) => {
+    const app = fastify();
+    await app.register(fastifyCookie);
+    const own = new FastifyStore(undefined, { client: cluster.connect() });
+    await app.register(fastifySession, { secret: SECRET, store: own, cookie: { secure: false } });
+    app.get('/', (request) => String((request.session.visits = (request.session.visits ?? 0) + 1)));
+    app.get('/end', (request) => request.session[method]().then(() => ''));
+    app.get('/slow', async ({ headers }) => (await app.inject({ url: '/end', headers })).body);
+    const [{ name, value }] = (await app.inject('/')).cookies;
+    const visit = (url: string) => app.inject({ url, cookies: { [name]: value } });
+    expect((await visit('/')).body).toBe('2');
+    expect((await visit('/slow')).statusCode).toBe(200);
+    expect((await visit('/')).body).toBe('1');
+    await app.close();
+  },
+);

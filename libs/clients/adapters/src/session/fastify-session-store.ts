@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Client, Keyspace } from '@holdfast/client';
+import { type Client, HoldfastError, type Keyspace, sql, type Statement } from '@holdfast/client';
 import type { ConnectOptions } from '@holdfast/client/node';
 import { checkDefaultTtl, resolveClient, keyText, toTtl } from '../adapter-options.ts';
 
@@ -72,10 +72,29 @@ export class HoldfastSessionStore<SessionData extends Expiring = StoredSession> 
     );
   }
 
-  async #write(key: string, session: SessionData): Promise<void> {
+  /**
+   * Replaces a session if it still has this generation, as `@fastify/session` requires from 11.2 on. After a logout or a regeneration,
+   * it fails with the code `ENOENT`.
+   */
+  compareAndSet(id: string, generation: string, session: SessionData, done: Done<void>): void {
+    const where = sql`COALESCE(_value.__fastifySessionMetadata.generation, ${id}) = ${generation}`;
+    const written = this.#use(id, (key) => this.#write(key, session, { where })).catch((cause: unknown) => {
+      if (!(cause instanceof HoldfastError) || cause.code !== 'HF_PRECONDITION_FAILED') throw cause;
+      throw Object.assign(new Error('the session has ended or was regenerated', { cause }), {
+        code: 'ENOENT',
+      });
+    });
+    settle(written, done);
+  }
+
+  async #write(
+    key: string,
+    session: SessionData,
+    condition: { readonly where?: Statement } = {},
+  ): Promise<void> {
     const leftMs = this.#leftMs(session);
-    if (leftMs <= 0) await this.#sessions.delete(key);
-    else await this.#sessions.set(key, session, { ttlMs: toTtl(leftMs) });
+    if (leftMs <= 0) await this.#sessions.delete(key, condition);
+    else await this.#sessions.set(key, session, { ...condition, ttlMs: toTtl(leftMs) });
   }
 
   destroy(id: string, done?: Done<void>): void {

@@ -118,6 +118,17 @@ describe.each(WAYS)('patches through %s', (way) => {
     expect(await items.get('beside')).toBeUndefined();
   });
 
+  it('let the queries that wait behind them end without an error of their own', async () => {
+    let queries: Promise<unknown>[] = [];
+    const failing = db.transaction(async (tx) => {
+      const patched = tx.in(items).patch('absent', DECREMENT);
+      queries = [1, 2].map((n) => tx.query(`SELECT ${n} AS n`).first());
+      await patched;
+    });
+    await expect(failing).rejects.toMatchObject({ code: 'HF_KEY_NOT_FOUND' });
+    expect(await Promise.all(queries)).toEqual([{ n: 1 }, { n: 2 }]);
+  });
+
   it('sell each item once, however many buyers there are', async () => {
     await items.set('sold', { stock: 7 });
     const buy = (): Promise<unknown> => items.patch('sold', DECREMENT, { where: sql`stock >= ${1}` });

@@ -92,12 +92,14 @@ export class Attempt {
     return result;
   }
 
-  /** Like {@link inOrder}, for work that sends requests. The transaction fails if its function ends first. */
+  /**
+   * Like {@link inOrder}, for work that sends requests. If the function ends first, the transaction fails, but the work still runs,
+   * because nobody might handle its rejection.
+   */
   request<R>(work: (writes: Writes) => Promise<R>): Promise<R> {
-    this.unfinished++;
+    this.open().unfinished++;
     return this.inOrder(async (writes) => {
       try {
-        this.open();
         return await work(writes);
       } finally {
         this.unfinished--;

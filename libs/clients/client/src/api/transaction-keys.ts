@@ -154,6 +154,7 @@ export class TransactionKeys<T> {
     const { keyspace } = this.#requests;
     const name = this.#formatName(key);
     return attempt.request(async (writes) => {
+      attempt.open();
       const earlier = writes.get(name);
       let old = earlier?.kind === OpKind.put ? toContent(earlier) : undefined;
       if (earlier === undefined)

@@ -509,13 +509,13 @@ it(
     await world.restore('a');
     await expect(world.migrate({}, { markApplied: [2] })).rejects.toThrow('3.sql');
     await world.client.keyspaces.delete('t');
-    expect(await world.migrate()).toBe(2);
+    expect(await world.migrate({}, { reapply: [2, 3] })).toBe(2);
     expect(await world.client.keyspace('t').count()).toBe(1);
   }),
 );
 
 it(
-  'creates a keyspace again that was deleted together with the rollback of its release',
+  'asks before it creates a keyspace again that an operator has deleted',
   FULL_SCALE_ONLY,
   World.test(async (world) => {
     await world.migrate({
@@ -524,7 +524,8 @@ it(
     });
     await world.client.keyspaces.delete('t');
     expect(await world.migrate()).toBe(0);
-    expect(await world.runCommand(await world.restore('a'))).toBe(2);
+    await expect(world.runCommand(await world.restore('a'))).rejects.toMatchObject(INCONSISTENT);
+    expect(await world.migrate({}, { reapply: [2, 3] })).toBe(2);
     expect([await world.client.keyspace('t').count(), await world.counters()]).toEqual([1, [1, 0]]);
   }),
 );
@@ -539,5 +540,19 @@ it(
       await expect(world.migrate({ '2.sql': corrected })).rejects.toThrow('3.sql');
     await world.restore('b');
     expect(await world.migrate()).toBe(2);
+  }),
+);
+
+it(
+  'refuses a correction that would run after a later statement of its own file',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    await world.migrate({ '2.sql': increment('b') + CLEAR });
+    await world.restore('b');
+    await expect(world.migrate({ '2.sql': copy('a', 'b') + CLEAR }, { reapply: [2] })).rejects.toThrow(
+      'still in effect',
+    );
+    await world.migrate({ '2.sql': increment('b') + CLEAR + copy('b', 'a') }, { reapply: [2] });
+    expect(await world.client.keyspace('a').count()).toBe(1);
   }),
 );

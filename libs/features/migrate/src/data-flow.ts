@@ -25,6 +25,8 @@ interface Keyspace {
   readonly name: string;
   readonly creation: Effect | undefined;
   readonly exists: boolean;
+  /** A migration has deleted it. */
+  isDropped: boolean;
   readonly users: Access[];
 }
 
@@ -62,10 +64,12 @@ export function judgeStatements(
     const state = states[i];
     const gone = [access.target, ...access.sources].filter((one) => !one.exists && !rebuilt.has(one));
     const obstacles = [...gone, ...remainingRows.find(access)].map(({ name }) => name);
+    // Nothing tells whether an operator has deleted a keyspace as a part of the rollback, by accident, or for good.
+    const isDeletedByHand = !access.target.exists && !access.target.isDropped;
     verdicts.push({
       state,
       obstacles,
-      isDoubtful: state === 'mixed' || gone.length + remaining.find(access).length > 0,
+      isDoubtful: state === 'mixed' || isDeletedByHand || gone.length + remaining.find(access).length > 0,
     });
     if (state !== 'undone') remaining.add(access);
     if (state === 'intact' && ['change', 'dropKeyspace'].includes(access.effect.kind))
@@ -87,7 +91,13 @@ function resolveNames(
   const keyspaces = new Map<string, Keyspace>();
   const createdAt = new Map<string, number>();
   const resolve = (name: string, creation?: Effect): Keyspace => {
-    const keyspace = keyspaces.get(name) ?? { name, creation, exists: exists(name), users: [] };
+    const keyspace = keyspaces.get(name) ?? {
+      name,
+      creation,
+      exists: exists(name),
+      isDropped: false,
+      users: [],
+    };
     keyspaces.set(name, keyspace);
     return keyspace;
   };
@@ -105,7 +115,10 @@ function resolveNames(
     const access = { ...statement, target, sources, isSuperseded: last < (createdAt.get(name) ?? 0) };
     for (const { users } of [target, ...sources]) users.push(access);
     if (kind === 'dropKeyspace') createdAt.delete(name);
-    if (kind === 'dropKeyspace' && !target.exists) keyspaces.delete(name);
+    if (kind === 'dropKeyspace' && !target.exists) {
+      target.isDropped = true;
+      keyspaces.delete(name);
+    }
     return access;
   });
 }
@@ -117,17 +130,16 @@ function resolveNames(
  * @param all the keyspaces that the migrations have written
  */
 function needsRebuilding(keyspace: Keyspace, all: readonly Keyspace[]): boolean {
-  const { exists, creation, users } = keyspace;
+  const { exists, isDropped, creation, users } = keyspace;
   if (exists || creation === undefined) return false;
-  const has = (kind: Effect['kind']): boolean =>
-    users.some(({ target, effect }) => target === keyspace && effect.kind === kind);
+  const isFilled = users.some(({ target, effect }) => target === keyspace && effect.kind === 'change');
   // A source that only the application has filled would be empty.
-  if (!has('change') && users.some(({ sources }) => sources.includes(keyspace))) return false;
+  if (!isFilled && users.some(({ sources }) => sources.includes(keyspace))) return false;
   const isBefore = (user: Access, others: readonly Keyspace[]): boolean =>
     others.some(({ name }) => user.judge(name, creation) === 'undone');
   return (
     users.some((user) => isBefore(user, [user.target, ...user.sources])) ||
-    (!has('dropKeyspace') && isBefore(users[0], all))
+    (!isDropped && isBefore(users[0], all))
   );
 }
 

@@ -132,7 +132,7 @@ export function planRuns(
 /**
  * The assessment covers the statements that have run. A corrected file can use other keyspaces.
  *
- * @throws HoldfastError `HF_CONFLICT` if a new statement conflicts with a later migration that is still in effect
+ * @throws HoldfastError `HF_CONFLICT` if a new statement conflicts with a later one that is still in effect
  */
 function checkCorrection(
   { file, version, steps }: Migration,
@@ -141,17 +141,19 @@ function checkCorrection(
 ): void {
   const uses = ({ keyspace, sources = [] }: Effect, name: string): boolean =>
     keyspace === name || sources.includes(name);
-  const known = new Set([...record.done, ...Object.values(record.kept ?? {}).map(({ digest }) => digest)]);
-  for (const step of steps.filter(({ digest }) => !known.has(digest))) {
+  for (const [position, step] of steps.entries()) {
+    if (step.digest === (record.done.at(position) ?? record.kept?.[position]?.digest)) continue;
     const added = toEffect(step);
-    const later = all.find(
-      ({ record: { version: other, effects }, intact }) =>
-        other > version &&
-        intact.some((i) => uses(added, effects[i].keyspace) || uses(effects[i], added.keyspace)),
+    const later = all.find(({ record: { version: other, effects }, intact }) =>
+      intact.some(
+        (i) =>
+          (other === version ? i > position : other > version) &&
+          (uses(added, effects[i].keyspace) || uses(effects[i], added.keyspace)),
+      ),
     );
     if (later !== undefined)
       throw undecidedError(
-        `${file}:${step.line}: this statement shares a keyspace with ${later.record.file}, which is still in effect: roll that back too, or move the statement to a new migration`,
+        `${file}:${step.line}: this statement shares a keyspace with a later one of ${later.record.file}, which is still in effect: roll that back too, or move the statement to a new migration`,
       );
   }
 }

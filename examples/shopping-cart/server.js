@@ -1,6 +1,6 @@
 /**
  * A shop whose processes share the carts of visitors, as sessions, and the prices, in unstorage. Outside of this repository,
- * the adapters are `@holdfast/client/session` and `@holdfast/client/unstorage`.
+ * the adapters are `@holdfast/client/fastify-session` and `@holdfast/client/unstorage`.
  *
  * ```
  * export HOLDFAST_URL=http://127.0.0.1:7700 HOLDFAST_TOKEN=$(cat .holdfast/data/development-key)
@@ -12,7 +12,7 @@
 import { env } from 'node:process';
 import fastifyCookie from '@fastify/cookie';
 import fastifySession from '@fastify/session';
-import { HoldfastSessionStore } from '@holdfast/adapters/session';
+import { HoldfastSessionStore } from '@holdfast/adapters/fastify-session';
 import { holdfastDriver } from '@holdfast/adapters/unstorage';
 import { connect } from '@holdfast/client/node';
 import fastify from 'fastify';

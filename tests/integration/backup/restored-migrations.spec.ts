@@ -9,6 +9,7 @@ import fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 const INCONSISTENT = { code: 'HF_CONFLICT', retryable: false };
+const expectInconsistent = (error: unknown): void => expect(error).toMatchObject(INCONSISTENT);
 /** A printed command that leaves the decision to the operator. */
 const UNDECIDED = 'holdfast migrate --keyspace history';
 const increment = (keyspace: string): string => `UPDATE ${keyspace} SET n = n + 1 WHERE TRUE;`;
@@ -376,8 +377,7 @@ it.each([
       await world.migrate({ '2.sql': increment('a') + increment('b') });
       const commands: string[] = [];
       for (const keyspace of order.split(',')) commands.push(await world.restore(keyspace));
-      for (const command of commands)
-        await world.runCommand(command).catch((error: unknown) => expect(error).toMatchObject(INCONSISTENT));
+      for (const command of commands) await world.runCommand(command).catch(expectInconsistent);
       expect(await world.counters()).toEqual(counters);
     })(),
 );
@@ -451,10 +451,8 @@ it(
           if (!isFollowed && i < rollbacks.length - 1) continue;
           for (const command of commands.splice(0)) {
             // An interrupted run must leave a state from which the next one continues.
-            if (moment % 2 === 1) await world.runCommand(command, 2 + (moment % 5)).catch(() => undefined);
-            const count = await world
-              .runCommand(command)
-              .catch((error: unknown) => expect(error).toMatchObject(INCONSISTENT));
+            if (moment % 2 === 1) await world.runCommand(command, 2 + (moment % 5)).catch(expectInconsistent);
+            const count = await world.runCommand(command).catch(expectInconsistent);
             if (typeof count !== 'number') continue;
             expect(await world.counters()).toEqual(expected);
             repaired += count;

@@ -14,6 +14,11 @@ export interface Effect {
   readonly last?: number | undefined;
 }
 
+/** The keyspaces that a statement writes or reads. */
+export function listUsedKeyspaces({ keyspace, sources = [] }: Effect): readonly string[] {
+  return [keyspace, ...sources];
+}
+
 /** The row of a migration that has begun. Its key is the number. The format is in `docs/reference/migrations.md`. */
 export interface MigrationRecord {
   readonly version: number;

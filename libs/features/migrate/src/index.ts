@@ -10,5 +10,5 @@ export {
   type MigrationState,
 } from './migrate.ts';
 export { type Migration, type MigrationFiles, readMigrations } from './migration-files.ts';
-export { inspectRecords, type RecordState } from './records.ts';
+export { findLastRestore, inspectRecords, type RecordState } from './records.ts';
 export type { KeyReader } from './statement-rows.ts';

@@ -4,7 +4,7 @@ import { HoldfastError } from '@holdfast/wire';
 import { type BatchProgress, runInBatches } from './batches.ts';
 import { Checkpoint } from './checkpoint.ts';
 import { applyDefinition } from './definitions.ts';
-import { type Effect, findPending, type MigrationRecord } from './history.ts';
+import { type Effect, findPending, listUsedKeyspaces, type MigrationRecord } from './history.ts';
 import type { Migration } from './migration-files.ts';
 import type { Step } from './migration-step.ts';
 import { type Decisions, findDoubtfulStep, listUndone, type PlannedRun, planRuns, toEffect } from './plan.ts';
@@ -110,11 +110,11 @@ export async function migrate(
 ): Promise<number> {
   const { keyspace, waitMs, lastRestore, onEvent } = options;
   const effects = migrations.flatMap(({ steps }) => steps.map(toEffect));
-  const used = new Set([keyspace, ...effects.flatMap((one) => [one.keyspace, ...(one.sources ?? [])])]);
+  const used = new Set([keyspace, ...effects.flatMap(listUsedKeyspaces)]);
   const plan = async () => {
     const history = await readRecords(client, keyspace);
     const isOutdated =
-      lastRestore !== undefined && (await findRestoredAfter(client, used, lastRestore)) !== undefined;
+      lastRestore !== undefined && findRestoredAfter(history.keyspaces, used, lastRestore) !== undefined;
     const decisions = isOutdated ? { ...options, reapply: [], markApplied: [] } : options;
     const pending = planRuns(migrations, history, decisions, new Date(options.wallMs()).toISOString());
     return { pending, restoredAt: history.restoredAt };
@@ -127,7 +127,7 @@ export async function migrate(
   try {
     const { pending, restoredAt } = await plan();
     const checkPlan = async (): Promise<void> => {
-      const restored = await findRestoredAfter(client, used, restoredAt);
+      const restored = findRestoredAfter(await client.keyspaces.list(), used, restoredAt);
       if (restored === undefined) return;
       const detail = `${restored} was restored during this run, which has stopped between two statements: run it again`;
       throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });

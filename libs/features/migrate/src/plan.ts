@@ -1,5 +1,5 @@
 import { badRequest, HoldfastError } from '@holdfast/wire';
-import { type Effect, findPending, type MigrationRecord } from './history.ts';
+import { type Effect, findPending, listUsedKeyspaces, type MigrationRecord } from './history.ts';
 import type { Migration } from './migration-files.ts';
 import type { Step } from './migration-step.ts';
 import { type Assessment, rewind } from './restore-impact.ts';
@@ -139,8 +139,7 @@ function checkCorrection(
   { record }: Assessment,
   all: readonly Assessment[],
 ): void {
-  const uses = ({ keyspace, sources = [] }: Effect, name: string): boolean =>
-    keyspace === name || sources.includes(name);
+  const uses = (effect: Effect, name: string): boolean => listUsedKeyspaces(effect).includes(name);
   for (const [position, step] of steps.entries()) {
     if (step.digest === (record.done.at(position) ?? record.kept?.[position]?.digest)) continue;
     const added = toEffect(step);
@@ -166,15 +165,16 @@ function checkCorrection(
 function checkKeyspaces(
   runs: readonly PlannedRun[],
   byVersion: ReadonlyMap<number, Assessment>,
-  keyspaces: readonly string[],
+  keyspaces: History['keyspaces'],
 ): void {
-  const existing = new Set(keyspaces);
+  const existing = new Set(keyspaces.map(({ name }) => name));
   for (const { migration, record = byVersion.get(migration.version)?.record } of runs) {
-    for (const [i, { action, line }] of migration.steps.entries()) {
+    for (const [i, step] of migration.steps.entries()) {
+      const { action, line } = step;
       if (i < (record?.done.length ?? 0) || record?.kept?.[i] !== undefined) continue;
       if (action.kind === 'createKeyspace') existing.add(action.keyspace);
       const isOptional = action.kind === 'dropKeyspace' && action.isConditional;
-      const used = isOptional ? [] : [action.keyspace, ...(action.kind === 'change' ? action.sources : [])];
+      const used = isOptional ? [] : listUsedKeyspaces(toEffect(step));
       const missing = used.find((name) => !existing.has(name));
       if (action.kind === 'dropKeyspace') existing.delete(action.keyspace);
       if (missing !== undefined)

@@ -1,4 +1,4 @@
-import type { Client } from '@holdfast/client';
+import type { Client, KeyspaceInfo } from '@holdfast/client';
 import { hasCode, HoldfastError, badRequest } from '@holdfast/wire';
 import type { MigrationRecord } from './history.ts';
 import {
@@ -19,8 +19,8 @@ export interface History {
   readonly assessments: readonly Assessment[];
   /** The revisions of the records, by their numbers. */
   readonly revisions: ReadonlyMap<number, number>;
-  /** The names of the keyspaces that exist. */
-  readonly keyspaces: readonly string[];
+  /** The keyspaces that exist. */
+  readonly keyspaces: readonly KeyspaceInfo[];
   /** The revision of the latest restore of any keyspace; 0: none. */
   readonly restoredAt: number;
   /** The keyspaces that can have unrecorded migrations, each with the revision of the restore that is the cause. */
@@ -46,13 +46,17 @@ export interface RecordState {
   readonly keyspaces: readonly string[];
 }
 
-/** One of these keyspaces that was restored after the revision, if there is any. */
-export async function findRestoredAfter(
-  client: Client,
+/** The revision of the latest restore of any of these keyspaces; 0: none. */
+export function findLastRestore(all: readonly KeyspaceInfo[]): number {
+  return all.reduce((latest, { restores }) => Math.max(latest, restores?.at(-1)?.until ?? 0), 0);
+}
+
+/** One of the named keyspaces that was restored after the revision, if there is any. */
+export function findRestoredAfter(
+  all: readonly KeyspaceInfo[],
   names: ReadonlySet<string>,
   revision: number,
-): Promise<string | undefined> {
-  const all = await client.keyspaces.list();
+): string | undefined {
   return all.find(
     ({ name, restores = [] }) => names.has(name) && restores.some(({ until }) => until > revision),
   )?.name;
@@ -88,7 +92,8 @@ async function readRows(client: Client, keyspace: string): Promise<readonly Row[
 }
 
 async function toHistory(client: Client, keyspace: string, rows: readonly Row[]): Promise<History> {
-  const restores = new Map((await client.keyspaces.list()).map((one) => [one.name, one.restores ?? []]));
+  const keyspaces = await client.keyspaces.list();
+  const restores = new Map(keyspaces.map((one) => [one.name, one.restores ?? []]));
   // A restored record has a new revision, which says nothing about the beginning of its statement.
   const restoredAt = restores.get(keyspace)?.at(-1)?.until ?? 0;
   const records = rows.map(({ value, revision }) =>
@@ -105,8 +110,8 @@ async function toHistory(client: Client, keyspace: string, rows: readonly Row[])
     ),
     undecided: new Map(doubts.filter(([, until]) => until > settledAt)),
     revisions: new Map(rows.map(({ value, revision }) => [value.version, revision])),
-    keyspaces: [...restores.keys()],
-    restoredAt: [...restores.values()].reduce((latest, all) => Math.max(latest, all.at(-1)?.until ?? 0), 0),
+    keyspaces,
+    restoredAt: findLastRestore(keyspaces),
   };
 }
 

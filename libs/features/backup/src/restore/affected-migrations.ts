@@ -1,4 +1,4 @@
-import { inspectRecords, MIGRATIONS_KEYSPACE, type RecordState } from '@holdfast/migrate';
+import { findLastRestore, inspectRecords, MIGRATIONS_KEYSPACE, type RecordState } from '@holdfast/migrate';
 import type { AbortSignalLike } from '@holdfast/client';
 import { each } from '../ahead.ts';
 import { retrying } from '../cluster/retry.ts';
@@ -22,7 +22,7 @@ export async function listAffectedMigrations(
   const names = all
     .filter(({ replication, staging }) => replication === 'raft' && staging === undefined)
     .map(({ name }) => name);
-  const lastRestore = all.reduce((latest, { restores }) => Math.max(latest, restores?.at(-1)?.until ?? 0), 0);
+  const lastRestore = findLastRestore(all);
   if (restored === undefined && lastRestore === 0) return [];
   const found = new Map<string, readonly Attention[]>();
   await each(names, KEYSPACES_AT_ONCE, async (name) => {

@@ -227,9 +227,11 @@ export class Raft {
   /**
    * The transfer requested by `snapshotsNeeded` has ended. Must be called for every request, or the peer gets nothing
    * any more.
+   *
+   * @param index of the delivered snapshot. Without it, compacting the log before the peer has responded causes another transfer
    */
-  reportSnapshot(node: NodeId, ok: boolean): void {
-    reportSnapshot(this.#core, node, ok);
+  reportSnapshot(node: NodeId, ok: boolean, index = 0): void {
+    reportSnapshot(this.#core, node, ok, index);
   }
 
   /**

@@ -192,10 +192,10 @@ export function reportUnreachable(core: RaftCore, node: NodeId): void {
 }
 
 /** The driver has finished or abandoned the transfer of a snapshot to `node`. */
-export function reportSnapshot(core: RaftCore, node: NodeId, ok: boolean): void {
+export function reportSnapshot(core: RaftCore, node: NodeId, ok: boolean, index: number): void {
   const peer = core.membership.get(node);
   if (core.role !== 'leader' || peer === undefined || peer.state !== 'snapshot') return;
   // Any snapshot reached at least the start of the log at that time. A wrong guess costs one rejection.
-  peer.becomeProbe(ok ? Math.max(peer.match + 1, core.log.first) : peer.match + 1);
+  peer.becomeProbe(ok ? Math.max(peer.match + 1, core.log.first, index + 1) : peer.match + 1);
   peer.paused = true;
 }

@@ -360,6 +360,6 @@ export class Chaos implements ReplicaObserver {
   snapshotNeeded(replica: Replica, to: NodeId): void {
     const arrives = replica.appliedIndex > 0 && randomChance(this.random, 0.8);
     if (arrives) this.#network.push(replica.raft.snapshotMessage(to, replica.snapshot()));
-    replica.raft.reportSnapshot(to, arrives);
+    replica.raft.reportSnapshot(to, arrives, replica.appliedIndex);
   }
 }

@@ -49,6 +49,9 @@ export class RaftMessages implements Service {
         if (message.kind === MessageKind.preVoteRequest)
           replica.noteCandidate(message.logTerm, message.index);
       }
+      // Raft learns of a snapshot only after its installation. A rejection until then would make the leader send it again.
+      const isAheadOfLog = message.kind === MessageKind.appendRequest && message.index > replica.raft.last;
+      if (isAheadOfLog && this.#snapshots.isPending(replica)) continue;
       if (message.kind === MessageKind.snapshotRequest) this.#snapshots.announced(replica, message);
       else this.#ranges.step(replica, message);
     }

@@ -99,6 +99,11 @@ export class Snapshots implements Service {
     this.#peers.sendFrame(leader, (version) => encodeSnapshotAck(kernels, version, ack));
   }
 
+  /** Whether the replica has received a whole snapshot, and is installing it or about to. */
+  isPending(replica: Replica): boolean {
+    return this.#installing.has(replica.id) || this.#postponed.has(replica);
+  }
+
   tick(): void {
     this.#sender.tick();
     this.#receiver.tick((range) => this.#ranges.get(range) !== undefined);
@@ -199,7 +204,7 @@ export class Snapshots implements Service {
   #sent(range: RangeId, to: NodeId, meta: SnapshotMeta | undefined): void {
     const replica = this.#ranges.get(range);
     if (replica === undefined) return;
-    replica.raft.reportSnapshot(to, meta !== undefined);
+    replica.raft.reportSnapshot(to, meta !== undefined, meta?.index);
     // A deposed leader announces nothing: the new one determines what is needed.
     if (meta !== undefined && replica.isLeader) {
       // This wakes the peer, which would start an election if this replica stayed asleep.

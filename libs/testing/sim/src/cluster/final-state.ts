@@ -20,8 +20,8 @@ const CLEANUP_MS = 1000;
 /** Longest time for the repair of damaged data, and the interval of checks. */
 const REPAIR_MS = 30_000;
 const REPAIR_POLL_INTERVAL_MS = 500;
-/** Longest wait for a node without transfers. An abandoned one is removed after 20 s, and another can begin meanwhile. */
-const SCRATCH_MS = 45_000;
+/** Longest time for which a node may keep an abandoned transfer. */
+const SCRATCH_MS = 30_000;
 /** First byte of user keys in a tree. */
 const DATA_KEYS = 2;
 /** Longest time between the end of a replica and that of its keys in the tree, on a healed node. */

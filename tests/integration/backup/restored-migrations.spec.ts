@@ -6,7 +6,7 @@ import { listMigrations, loadMigrations } from '@holdfast/migrate/node';
 import { SimDisk } from '@holdfast/sim';
 import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
 import fc from 'fast-check';
-import { expect, it } from 'vitest';
+import { expect, it, vi } from 'vitest';
 
 const INCONSISTENT = { code: 'HF_CONFLICT', retryable: false };
 const expectInconsistent = (error: unknown): void => expect(error).toMatchObject(INCONSISTENT);
@@ -65,6 +65,18 @@ class World extends BackupCluster {
       new RegExp(`--${name} (\\S+)`).exec(command)?.[1].split(',').map(Number),
     );
     return this.migrate({}, { to, reapply, markApplied, lastRestore: lastRestore?.[0] });
+  }
+
+  /** Lets a run fail before one of its statements, each of which begins with a listing of the keyspaces, as both plans do. */
+  async interrupt(statements: number, run: () => Promise<unknown>): Promise<void> {
+    const { keyspaces } = this.client;
+    const list = keyspaces.list.bind(keyspaces);
+    const interrupted = new Error('interrupted');
+    let left = statements + 2;
+    using _ = vi
+      .spyOn(keyspaces, 'list')
+      .mockImplementation(() => (left-- > 0 ? list() : Promise.reject(interrupted)));
+    await run().catch((error: unknown) => error === interrupted || expectInconsistent(error));
   }
 
   async states(): Promise<string> {
@@ -209,8 +221,6 @@ it(
     expect(await world.restore('history')).toMatch(/--reapply 2 --mark-applied 3 --last-restore \d+$/);
     expect(await world.states()).toBe('applied,inconsistent,inconsistent');
     await world.migrate({}, { reapply: [2], markApplied: [3], to: 2 });
-    await expect(world.migrate()).rejects.toMatchObject(INCONSISTENT);
-    await world.migrate({}, { markApplied: [3] });
     expect([await world.migrate(), await world.counters()]).toEqual([0, [1, 1]]);
     expect(await world.migrate({ '4.sql': increment('a') })).toBe(1);
   }),
@@ -293,7 +303,7 @@ it(
   'ignores other rows under the prefix of the records',
   FULL_SCALE_ONLY,
   World.test(async (world) => {
-    await world.client.keyspace('a').set('migration/1', { version: 1, effects: [null] });
+    await world.client.keyspace('a').set('migration/1', { version: 1, statements: [1] });
     await world.client.keyspace('b').set('migration/birds', 'south');
     expect(await world.restore('a')).toBe('');
   }),
@@ -431,6 +441,7 @@ it(
       keyspace: fc.constantFrom('a', 'b', 'a', 'b', 'history'),
       moment: fc.nat(),
       isFollowed: fc.boolean(),
+      interruptedAfter: fc.option(fc.nat(5), { freq: 2 }),
     });
     const some = <T>(item: fc.Arbitrary<T>, maxLength: number) => fc.array(item, { minLength: 1, maxLength });
     const directory = fc
@@ -446,8 +457,10 @@ it(
         }
         const expected = await world.counters();
         const commands: string[] = [];
-        for (const [i, { keyspace, moment, isFollowed }] of rollbacks.entries()) {
+        for (const [i, { keyspace, moment, isFollowed, interruptedAfter }] of rollbacks.entries()) {
           commands.push(await world.restore(keyspace, { backup: backups[moment % backups.length] }));
+          if (interruptedAfter !== null)
+            await world.interrupt(interruptedAfter, () => world.runCommand(commands.at(-1)!));
           if (!isFollowed && i < rollbacks.length - 1) continue;
           for (const command of commands.splice(0)) {
             // An interrupted run must leave a state from which the next one continues.
@@ -455,13 +468,14 @@ it(
             const count = await world.runCommand(command).catch(expectInconsistent);
             if (typeof count !== 'number') continue;
             expect(await world.counters()).toEqual(expected);
+            expect(await world.migrate()).toBe(0);
             repaired += count;
           }
           backups.push(await world.backUp());
         }
       })(),
     );
-    await fc.assert(property, { numRuns: 30 });
+    await fc.assert(property, { numRuns: 40 });
     expect(repaired).toBeGreaterThan(5);
   },
 );
@@ -552,5 +566,104 @@ it(
     );
     await world.migrate({ '2.sql': increment('b') + CLEAR + copy('b', 'a') }, { reapply: [2] });
     expect(await world.client.keyspace('a').count()).toBe(1);
+  }),
+);
+
+/** The digits of a counter show which statements have run, and in which order. */
+const append = (keyspace: string, digit: number | string): string =>
+  `UPDATE ${keyspace} SET n = n * 10 + ${digit} WHERE TRUE;`;
+const fail = (keyspace: string): string => append(keyspace, '1 / (n - n)');
+
+it.each([0, 1, 2, 3, 4])(
+  'completes a repetition that was interrupted after %i statements',
+  FULL_SCALE_ONLY,
+  (statements) =>
+    World.test(async (world) => {
+      await world.migrate({
+        '2.sql': append('a', 2) + CREATE + copy('a', 't'),
+        '3.sql': append('t', 3),
+        '4.sql': append('t', 4) + append('a', 4),
+      });
+      await world.restore('a');
+      await world.client.keyspaces.delete('t');
+      await world.interrupt(statements, () => world.migrate({}, { reapply: [2, 3, 4] }));
+      expect(await world.states()).toMatch(/,pending$/);
+      await world.migrate();
+      expect([await world.client.query('SELECT n FROM t'), await world.counters()]).toEqual([
+        [{ n: 234 }],
+        [24, 0],
+      ]);
+    })(),
+);
+
+it(
+  'notices the rollback of a statement that a failed repetition was going to skip',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    await world.migrate({ '2.sql': append('a', 2) + append('b', 2) });
+    await world.restore('a');
+    await expect(world.migrate({ '2.sql': fail('a') + append('b', 2) }, { reapply: [2] })).rejects.toThrow(
+      '2.sql:1',
+    );
+    expect(await world.restore('b')).toContain('holdfast migrate');
+    await world.migrate({ '2.sql': append('a', 3) + append('b', 2), '3.sql': append('b', 3) });
+    expect(await world.counters()).toEqual([3, 23]);
+  }),
+);
+
+it(
+  'asks when a restore brings back what an interrupted repetition has made pending',
+  FULL_SCALE_ONLY,
+  World.test(async (world, before) => {
+    await world.migrate({ '2.sql': increment('a') });
+    const after = await world.backUp();
+    await world.restore('a', { backup: before });
+    await world.interrupt(0, () => world.migrate());
+    expect(await world.restore('a', { backup: after })).toBe(UNDECIDED);
+    await expect(world.migrate()).rejects.toMatchObject(INCONSISTENT);
+    await world.migrate({}, { reapply: [2] });
+    expect([await world.migrate(), await world.counters()]).toEqual([0, [2, 0]]);
+  }),
+);
+
+it(
+  'keeps the order of the files after a correction has failed',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    await world.migrate({ '2.sql': append('a', 2), '3.sql': append('b', 3) });
+    await world.restore('a');
+    await expect(world.migrate({ '2.sql': append('a', 5) + fail('a') })).rejects.toThrow('2.sql:1');
+    await expect(world.migrate({ '2.sql': append('a', 5) + append('b', 2) })).rejects.toThrow(
+      'still in effect',
+    );
+    expect(await world.states()).toBe('applied,inconsistent,applied');
+  }),
+);
+
+it(
+  'repeats an undone statement, and continues a later one at its checkpoint',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    const rows = world.client.keyspace('a');
+    await rows.setMany(Array.from({ length: 600 }, (_, i) => [`k${i}`, i === 99 ? {} : { n: 0 }]));
+    await expect(world.migrate({ '2.sql': increment('b') + increment('a') })).rejects.toThrow('rows so far');
+    await rows.set('k99', { n: 0 });
+    await world.runCommand(await world.restore('b'));
+    expect([await world.client.query('SELECT DISTINCT n FROM a'), await world.counters()]).toEqual([
+      [{ n: 1 }],
+      [1, 1],
+    ]);
+  }),
+);
+
+it(
+  'asks before it continues a failed migration whose new keyspace was deleted',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    await expect(world.migrate({ '2.sql': CREATE + copy('a', 't') + fail('a') })).rejects.toThrow('2.sql:1');
+    await world.client.keyspaces.delete('t');
+    await expect(world.migrate({ '2.sql': CREATE + copy('a', 't') + CLEAR })).rejects.toThrow('--reapply 2');
+    await world.migrate({}, { reapply: [2] });
+    expect(await world.client.keyspace('t').count()).toBe(1);
   }),
 );

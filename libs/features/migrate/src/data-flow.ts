@@ -7,6 +7,8 @@ export type StatementState = 'intact' | 'undone' | 'mixed';
 /** A statement that has run. */
 export interface Statement {
   readonly effect: Effect;
+  /** It is complete, but its migration is not, so the remaining statements rely on its result. */
+  readonly isInPartialMigration: boolean;
   /** What the restores of a keyspace have done to the time of an effect, unless an operator has accepted them for this statement. */
   judge(keyspace: string, effect: Effect): StatementState;
 }
@@ -33,8 +35,6 @@ interface Keyspace {
 interface Access extends Statement {
   readonly target: Keyspace;
   readonly sources: readonly Keyspace[];
-  /** An interrupted repetition has already created its keyspace again. */
-  readonly isSuperseded: boolean;
 }
 
 /**
@@ -50,10 +50,10 @@ export function judgeStatements(
   const targets = [...new Set(accesses.map(({ target }) => target))];
   const rebuilt = new Set(targets.filter((one) => needsRebuilding(one, targets)));
   const states = accesses.map((access): StatementState => {
-    const { effect, target, sources, isSuperseded } = access;
+    const { effect, target, sources } = access;
     const state = access.judge(target.name, effect);
     if (state !== 'intact') return state;
-    if (isSuperseded || rebuilt.has(target)) return 'undone';
+    if (rebuilt.has(target)) return 'undone';
     // A copy that outlasts the state of its source lacks the rows that the restore has brought back.
     return sources.every(({ name }) => access.judge(name, effect) === 'intact') ? 'intact' : 'mixed';
   });
@@ -89,7 +89,6 @@ function resolveNames(
   exists: (name: string) => boolean,
 ): readonly Access[] {
   const keyspaces = new Map<string, Keyspace>();
-  const createdAt = new Map<string, number>();
   const resolve = (name: string, creation?: Effect): Keyspace => {
     const keyspace = keyspaces.get(name) ?? {
       name,
@@ -102,19 +101,11 @@ function resolveNames(
     return keyspace;
   };
   return statements.map((statement) => {
-    const {
-      kind,
-      keyspace: name,
-      sources: read = [],
-      first = 0,
-      last = Number.POSITIVE_INFINITY,
-    } = statement.effect;
-    if (kind === 'createKeyspace' && !createdAt.has(name)) createdAt.set(name, first);
+    const { kind, keyspace: name, sources: read = [] } = statement.effect;
     const target = resolve(name, kind === 'createKeyspace' ? statement.effect : undefined);
     const sources = read.map((one) => resolve(one));
-    const access = { ...statement, target, sources, isSuperseded: last < (createdAt.get(name) ?? 0) };
+    const access = { ...statement, target, sources };
     for (const { users } of [target, ...sources]) users.push(access);
-    if (kind === 'dropKeyspace') createdAt.delete(name);
     if (kind === 'dropKeyspace' && !target.exists) {
       target.isDropped = true;
       keyspaces.delete(name);
@@ -125,7 +116,8 @@ function resolveNames(
 
 /**
  * Whether a deleted keyspace was created after a moment to which another one has returned. If a migration has dropped it, only the
- * keyspaces count with which it has exchanged rows, because its result is in those.
+ * keyspaces count with which it has exchanged rows, because its result is in those. A migration that has not ended also needs the
+ * keyspaces back that it has created.
  *
  * @param all the keyspaces that the migrations have written
  */
@@ -139,7 +131,7 @@ function needsRebuilding(keyspace: Keyspace, all: readonly Keyspace[]): boolean 
     others.some(({ name }) => user.judge(name, creation) === 'undone');
   return (
     users.some((user) => isBefore(user, [user.target, ...user.sources])) ||
-    (!isDropped && isBefore(users[0], all))
+    (!isDropped && (users[0].isInPartialMigration || isBefore(users[0], all)))
   );
 }
 

@@ -1,7 +1,7 @@
 import { badRequest } from '@holdfast/wire';
 import type { BatchProgress } from './batches.ts';
 import type { Migration } from './migration-files.ts';
-import type { Action } from './migration-step.ts';
+import type { Action, Step } from './migration-step.ts';
 
 /** Where and when a statement has had its effect. */
 export interface Effect {
@@ -19,72 +19,148 @@ export function listUsedKeyspaces({ keyspace, sources = [] }: Effect): readonly 
   return [keyspace, ...sources];
 }
 
-/** The row of a migration that has begun. Its key is the number. The format is in `docs/reference/migrations.md`. */
+/** The effect of a statement, still without its revisions. */
+export function toEffect({ action }: Step): Effect {
+  const { kind, keyspace } = action;
+  return {
+    kind,
+    keyspace,
+    ...(action.kind === 'change' && action.sources.length > 0 && { sources: action.sources }),
+  };
+}
+
+/** A statement that may have had an effect. */
+export interface StatementRecord extends Effect {
+  readonly digest: string;
+  /** `marked`: an operator has declared it applied. */
+  readonly state: 'begun' | 'applied' | 'marked';
+  /** The checkpoint of a change of rows that has begun. */
+  readonly progress?: BatchProgress | undefined;
+  /** With `progress`: the digests of the later statements of the file, which distinguish an edit from an insertion or a removal. */
+  readonly following?: readonly string[] | undefined;
+}
+
+/** An earlier run of a statement that was made pending again. Another restore can bring its effect back. */
+export interface RewoundStatement extends Effect {
+  readonly digest: string;
+  readonly position: number;
+  /** The revision at which it became pending. */
+  readonly at: number;
+}
+
+/** The row of a migration. Its key is the number. The format is in `docs/reference/migrations.md`. */
 export interface MigrationRecord {
   readonly version: number;
   readonly file: string;
-  /** The digests of the statements that are complete. */
-  readonly done: readonly string[];
-  /** The next statement, if it may have had an effect. */
-  readonly begun?: { readonly digest: string; readonly progress?: BatchProgress } | undefined;
-  /** One for each statement that has begun, in their order. */
-  readonly effects: readonly Effect[];
-  /** The effects of earlier runs, which restores have undone. Another restore can bring them back. */
-  readonly earlier?: readonly Effect[] | undefined;
-  /** After `--reapply`: the positions and digests of the statements that are still in effect, and are therefore skipped. */
-  readonly kept?: Readonly<Record<number, { readonly digest: string; readonly effect: Effect }>> | undefined;
+  /** By their positions in the file. A statement that is null or beyond the end is pending. */
+  readonly statements: readonly (StatementRecord | null)[];
+  readonly rewound?: readonly RewoundStatement[] | undefined;
   /** An operator has accepted what the restores up to this revision have done. */
   readonly accepted?: number | undefined;
   /** With this migration, an operator has decided about all those that the restores up to this revision had put in doubt. */
   readonly settled?: number | undefined;
   readonly started_at: string;
   /** Set when all statements are complete. */
-  readonly applied_at?: string;
+  readonly applied_at?: string | undefined;
+}
+
+/** The record of a migration of which no statement has begun. @param now in ISO 8601 */
+export function newRecord({ version, file }: Migration, now: string): MigrationRecord {
+  return { version, file, statements: [], started_at: now };
+}
+
+/** The statements that may have had an effect, each with its position in the file. */
+export function listRecorded({
+  statements,
+}: MigrationRecord): readonly (readonly [number, StatementRecord])[] {
+  return statements.flatMap((statement, position) => (statement === null ? [] : [[position, statement]]));
+}
+
+/** Whether a run skips the statement. */
+export function isComplete(statement: StatementRecord | null | undefined): boolean {
+  return statement?.state === 'applied' || statement?.state === 'marked';
+}
+
+/** The statements of the file that a run has to begin or to continue, each with its position. */
+export function listDue(
+  { steps }: Migration,
+  record: MigrationRecord | undefined,
+): readonly (readonly [number, Step])[] {
+  return [...steps.entries()].filter(([position]) => !isComplete(record?.statements.at(position)));
 }
 
 /**
  * Compares the files with what has been applied. Records beyond the last file are no error, because an older release of the
  * application can start after a newer one.
  *
- * @param undone the numbers of the migrations that a restore has undone. Their files can have been edited or removed
+ * @param records in the order of their numbers
  * @param acceptsEdit a statement that has changed some rows can have been edited
- * @returns the migrations that are not complete, in order
  * @throws HoldfastError `HF_BAD_REQUEST` when the files could not have led to these records
  */
-export function findPending(
+export function checkFiles(
   migrations: readonly Migration[],
-  all: readonly MigrationRecord[],
+  records: readonly MigrationRecord[],
   acceptsEdit: boolean,
-  undone: ReadonlySet<number> = new Set(),
-): readonly Migration[] {
-  const records = all.filter(({ version }) => !undone.has(version));
+): void {
   const byVersion = new Map(records.map((record) => [record.version, record]));
+  const begun = records.filter((record) => listRecorded(record).length > 0);
   const versions = new Set(migrations.map(({ version }) => version));
   const lastFile = migrations.at(-1)?.version ?? -1;
-  const missing = records.find(({ version }) => version < lastFile && !versions.has(version));
+  const missing = begun.find(({ version }) => version < lastFile && !versions.has(version));
   if (missing !== undefined) throw badRequest(`${missing.file} has been applied, but its file is missing`);
-  const last = records.toSorted((a, b) => a.version - b.version).at(-1);
-  return migrations.filter((migration) => {
+  const last = begun.at(-1);
+  for (const migration of migrations) {
     const record = byVersion.get(migration.version);
     if (record !== undefined) checkUnchanged(migration, record, acceptsEdit);
-    else if (last !== undefined && migration.version < last.version && !undone.has(migration.version))
+    else if (last !== undefined && migration.version < last.version)
       throw badRequest(
         `${migration.file} comes before ${last.file}, which has been applied: give it a higher number`,
       );
-    return record?.applied_at === undefined;
-  });
+  }
 }
 
 function checkUnchanged({ file, steps }: Migration, record: MigrationRecord, acceptsEdit: boolean): void {
-  const { done, begun, kept = {} } = record;
-  const isMoved = Object.entries(kept).some(([i, { digest }]) => steps.at(Number(i))?.digest !== digest);
-  const isExtended = record.applied_at !== undefined && steps.length > done.length;
-  if (isExtended || isMoved || done.some((digest, i) => steps.at(i)?.digest !== digest))
+  const edited = listRecorded(record).filter(
+    ([position, { digest }]) => steps.at(position)?.digest !== digest,
+  );
+  const isExtended = record.applied_at !== undefined && steps.length > record.statements.length;
+  if (isExtended || edited.some(([, statement]) => isComplete(statement)))
     throw badRequest(`${file} has changed since it was applied: restore it, and add a new migration`);
-  const step = steps.at(done.length);
-  if (begun?.progress === undefined || step?.digest === begun.digest) return;
-  if (acceptsEdit && step?.action.kind === 'change') return;
-  throw badRequest(
-    `${file}: statement ${done.length + 1} was edited after it had changed ${begun.progress.changed} rows: restore it, or apply the new text to the remaining rows with --accept-edit`,
+  for (const [position, statement] of edited) {
+    const { progress, following = [] } = statement;
+    if (progress === undefined) continue;
+    const subject = `${file}: statement ${position + 1} has changed ${progress.changed} rows`;
+    if (!isEditedInPlace(statement, steps.slice(position)))
+      throw badRequest(
+        `${subject}, so it can only be edited in place: keep its keyspaces, its position, and the number of statements (${position + 1 + following.length}). Repair rows with holdfast query, or skip the remaining ones with WHERE FALSE`,
+      );
+    if (!acceptsEdit)
+      throw badRequest(
+        `${subject}, and was then edited: restore it, or apply the new text to the remaining rows with --accept-edit`,
+      );
+  }
+}
+
+/**
+ * Any other statement that took over the checkpoint would skip rows, and the one that lost it would change rows twice.
+ *
+ * @param steps those of the file from the position of the statement on
+ */
+function isEditedInPlace(
+  { digest, keyspace, sources, following = [] }: StatementRecord,
+  steps: readonly Step[],
+): boolean {
+  const before = [digest, ...following];
+  if (steps.length !== before.length) return false;
+  const isMoved = steps.some(
+    (step, i) =>
+      step.digest !== before[i] && before.some((one, j) => one === step.digest && steps[j].digest !== one),
+  );
+  const effect = toEffect(steps[0]);
+  return (
+    !isMoved &&
+    effect.kind === 'change' &&
+    effect.keyspace === keyspace &&
+    effect.sources?.[0] === sources?.[0]
   );
 }

@@ -7,8 +7,8 @@ export {
   type MigrateEvent,
   type MigrateOptions,
   MIGRATIONS_KEYSPACE,
-  type MigrationState,
 } from './migrate.ts';
 export { type Migration, type MigrationFiles, readMigrations } from './migration-files.ts';
+export type { MigrationState } from './plan.ts';
 export { findLastRestore, inspectRecords, type RecordState } from './records.ts';
 export type { KeyReader } from './statement-rows.ts';

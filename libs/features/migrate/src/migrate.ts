@@ -1,14 +1,21 @@
 import type { Client, Lock } from '@holdfast/client';
 import { assert, type Random } from '@holdfast/io';
-import { HoldfastError } from '@holdfast/wire';
+import { hasCode, HoldfastError } from '@holdfast/wire';
 import { type BatchProgress, runInBatches } from './batches.ts';
 import { Checkpoint } from './checkpoint.ts';
 import { applyDefinition } from './definitions.ts';
-import { type Effect, findPending, listUsedKeyspaces, type MigrationRecord } from './history.ts';
+import {
+  listDue,
+  listUsedKeyspaces,
+  type MigrationRecord,
+  newRecord,
+  type StatementRecord,
+  toEffect,
+} from './history.ts';
 import type { Migration } from './migration-files.ts';
 import type { Step } from './migration-step.ts';
-import { type Decisions, findDoubtfulStep, listUndone, type PlannedRun, planRuns, toEffect } from './plan.ts';
-import { findRestoredAfter, readRecords, RECORD_PREFIX } from './records.ts';
+import { type Decisions, listStates, type MigrationState, type Plan, planRun } from './plan.ts';
+import { findRestoredAfter, type History, readRecords, RECORD_PREFIX } from './records.ts';
 import { stamp } from './restore-impact.ts';
 
 /** The default keyspace of the records and of the lock. */
@@ -17,17 +24,6 @@ const LOCK_NAME = 'migrate';
 /** How long the lock outlasts a crash, and the interval at which a build or a validation is polled, in milliseconds. */
 const LOCK_TTL_MS = 10_000;
 const POLL_MS = 250;
-
-/** One migration in the result of a dry run. */
-export interface MigrationState {
-  readonly version: number;
-  readonly file: string;
-  /** `partial`: it is running, or it has failed or was interrupted. `inconsistent`: after a restore, an operator must decide about it. */
-  readonly state: 'pending' | 'partial' | 'applied' | 'inconsistent';
-  readonly appliedAt: string | undefined;
-  /** The progress of the statement at which a partial migration stands. */
-  readonly progress: BatchProgress | undefined;
-}
 
 /** What a run reports to `onEvent`. */
 export type MigrateEvent =
@@ -66,35 +62,7 @@ export async function listMigrations(
   migrations: readonly Migration[],
   { keyspace, acceptsEdit = false }: Pick<MigrateOptions, 'keyspace' | 'acceptsEdit'>,
 ): Promise<readonly MigrationState[]> {
-  const { assessments, undecided } = await readRecords(client, keyspace);
-  findPending(
-    migrations,
-    assessments.map(({ record }) => record),
-    acceptsEdit,
-    listUndone(assessments),
-  );
-  const states = new Map<number, MigrationState>();
-  for (const { version, file } of migrations)
-    states.set(version, { version, file, state: 'pending', appliedAt: undefined, progress: undefined });
-  for (const { record, impact, isUndone } of assessments) {
-    if (impact === 'undone' || (isUndone && !states.has(record.version))) continue;
-    const { version, file, applied_at: appliedAt, begun } = record;
-    const recorded = appliedAt === undefined ? 'partial' : 'applied';
-    states.set(version, {
-      version,
-      file,
-      state: impact === 'intact' ? recorded : 'inconsistent',
-      appliedAt,
-      progress: begun?.progress,
-    });
-  }
-  const byVersion = new Map(assessments.map((one) => [one.record.version, one]));
-  for (const migration of migrations) {
-    const { version } = migration;
-    if (findDoubtfulStep(migration, byVersion.get(version), undecided) !== undefined)
-      states.set(version, { ...states.get(version)!, state: 'inconsistent' });
-  }
-  return [...states.values()].sort((a, b) => a.version - b.version);
+  return listStates(migrations, await readRecords(client, keyspace), acceptsEdit);
 }
 
 /**
@@ -111,35 +79,61 @@ export async function migrate(
   const { keyspace, waitMs, lastRestore, onEvent } = options;
   const effects = migrations.flatMap(({ steps }) => steps.map(toEffect));
   const used = new Set([keyspace, ...effects.flatMap(listUsedKeyspaces)]);
-  const plan = async () => {
-    const history = await readRecords(client, keyspace);
+  const plan = (history: History): Plan => {
     const isOutdated =
       lastRestore !== undefined && findRestoredAfter(history.keyspaces, used, lastRestore) !== undefined;
     const decisions = isOutdated ? { ...options, reapply: [], markApplied: [] } : options;
-    const pending = planRuns(migrations, history, decisions, new Date(options.wallMs()).toISOString());
-    return { pending, restoredAt: history.restoredAt };
+    return planRun(migrations, history, decisions, new Date(options.wallMs()).toISOString());
   };
-  if ((await plan()).pending.length === 0) return 0;
+  const unlocked = await readRecords(client, keyspace);
+  try {
+    const { marked, runs } = plan(unlocked);
+    if (marked.length + runs.length === 0) return 0;
+  } catch (error) {
+    // While another run is at work, the records and the keyspaces are read at different stages, and can seem to disagree.
+    if (!hasCode(error, 'HF_CONFLICT') || unlocked.assessments.length === 0) throw error;
+  }
   if ((await client.keyspaces.describe(keyspace)) === undefined) await client.keyspaces.create(keyspace);
   let lock = await client.tryLock(LOCK_NAME, { keyspace, ttlMs: LOCK_TTL_MS });
   if (lock === undefined) onEvent?.({ kind: 'waiting' });
   lock ??= await client.lock(LOCK_NAME, { keyspace, ttlMs: LOCK_TTL_MS, waitMs });
   try {
-    const { pending, restoredAt } = await plan();
+    const history = await readRecords(client, keyspace);
+    // A fencing token is the revision at which the lock was requested.
+    const { writes, marked, runs } = plan({ ...history, revision: Math.max(history.revision, lock.token) });
+    await writeRecords(client, lock, writes, history);
+    for (const migration of marked) onEvent?.({ kind: 'marked', migration });
     const checkPlan = async (): Promise<void> => {
-      const restored = findRestoredAfter(await client.keyspaces.list(), used, restoredAt);
+      const restored = findRestoredAfter(await client.keyspaces.list(), used, history.restoredAt);
       if (restored === undefined) return;
       const detail = `${restored} was restored during this run, which has stopped between two statements: run it again`;
       throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
     };
-    for (const planned of pending)
-      await new MigrationRun(client, planned.migration, lock, options).run(planned, checkPlan);
+    for (const migration of runs) await new MigrationRun(client, migration, lock, options).run(checkPlan);
     await checkPlan();
-    return pending.length;
+    return marked.length + runs.length;
   } finally {
     // If the release fails, the lock expires.
     await lock.release().catch(() => undefined);
   }
+}
+
+/** Stores all records or none. A run that has lost the lock must not rewind what its successor has applied since. */
+async function writeRecords(
+  client: Client,
+  lock: Lock,
+  records: readonly MigrationRecord[],
+  { revisions }: History,
+): Promise<void> {
+  if (records.length === 0) return;
+  const atomic = client.keyspace<MigrationRecord>(lock.keyspace).atomic().fence(lock);
+  for (const record of records) {
+    const [key, revision] = [RECORD_PREFIX + record.version, revisions.get(record.version)];
+    atomic
+      .check(key, revision === undefined ? { exists: false } : { revision })
+      .set(key, record, { ttlMs: 'never' });
+  }
+  if (!(await atomic.commit()).committed) throw overtaken();
 }
 
 /** One migration, under the lock. The checkpoint keeps a change of rows from being repeated, and the lock fences all other statements. */
@@ -152,62 +146,43 @@ class MigrationRun {
   #record: MigrationRecord;
 
   constructor(client: Client, migration: Migration, lock: Lock, options: MigrateOptions) {
-    const { version, file } = migration;
     this.#client = client;
     this.#migration = migration;
     this.#lock = lock;
     this.#options = options;
-    this.#checkpoint = new Checkpoint(client, options.keyspace, RECORD_PREFIX + version);
-    this.#record = { version, file, done: [], effects: [], started_at: this.#now() };
+    this.#checkpoint = new Checkpoint(client, options.keyspace, RECORD_PREFIX + migration.version);
+    this.#record = newRecord(migration, this.#now());
   }
 
   /** @param checkPlan throws if a restore has outdated the plan */
-  async run(
-    { record, revision, isMarked = false }: PlannedRun,
-    checkPlan: () => Promise<void>,
-  ): Promise<void> {
+  async run(checkPlan: () => Promise<void>): Promise<void> {
     const migration = this.#migration;
     this.#adopt(await this.#checkpoint.read());
-    if (record !== undefined) {
-      // A run that has lost the lock must not rewind what its successor has applied since.
-      if (this.#checkpoint.revision !== revision) throw overtaken();
-      await this.#replace(record);
-    }
     let changed = 0;
-    for (const step of migration.steps.slice(this.#record.done.length)) {
+    for (const [position, step] of listDue(migration, this.#record)) {
       await checkPlan();
       try {
-        const kept = this.#record.kept?.[this.#record.done.length];
-        if (kept === undefined && step.action.kind === 'change') changed += await this.#change(step);
-        else if (kept === undefined) await this.#define(step);
-        const { done, effects } = this.#record;
-        await this.#save({
-          done: [...done, step.digest],
-          begun: undefined,
-          effects: kept === undefined ? this.#extendEffects(step) : [...effects, kept.effect],
-        });
+        if (step.action.kind === 'change') changed += await this.#change(position, step);
+        else await this.#define(position, step);
+        await this.#save(this.#withStatement(position, { state: 'applied' }));
       } catch (cause) {
-        throw cause instanceof HoldfastError ? this.#locate(cause, step) : cause;
+        throw cause instanceof HoldfastError ? this.#locate(cause, position) : cause;
       }
     }
     assert(
-      this.#record.done.length >= migration.steps.length,
+      listDue(migration, this.#record).length === 0,
       'a migration is applied only after all its statements',
     );
-    await this.#save({ applied_at: this.#now(), begun: undefined, kept: undefined });
-    this.#options.onEvent?.(
-      isMarked ? { kind: 'marked', migration } : { kind: 'applied', migration, changed },
-    );
+    const statements = this.#record.statements.slice(0, migration.steps.length);
+    await this.#save({ ...this.#record, file: migration.file, statements, applied_at: this.#now() });
+    this.#options.onEvent?.({ kind: 'applied', migration, changed });
   }
 
-  async #change(step: Step): Promise<number> {
+  async #change(position: number, step: Step): Promise<number> {
     const { sleep, random, onEvent, ifReplaced } = this.#options;
-    const position = this.#record.done.length;
-    const toRow = (progress: BatchProgress): MigrationRecord => ({
-      ...this.#record,
-      begun: { digest: step.digest, progress },
-      effects: this.#extendEffects(step),
-    });
+    const following = this.#migration.steps.slice(position + 1).map(({ digest }) => digest);
+    const toRow = (progress: BatchProgress): MigrationRecord =>
+      this.#withStatement(position, { state: 'begun', progress, following });
     const { changed } = await runInBatches({
       client: this.#client,
       sleep,
@@ -216,9 +191,9 @@ class MigrationRun {
       parameters: [],
       checkpoint: this.#checkpoint,
       readProgress: (record) => {
-        if ((record?.done.length ?? 0) !== position) throw overtaken();
+        if (listDue(this.#migration, record).at(0)?.[0] !== position) throw overtaken();
         this.#adopt(record);
-        const { digest, progress } = record?.begun ?? {};
+        const { digest, progress } = record?.statements.at(position) ?? {};
         // An edited statement can have other fields, so it is bound again.
         return digest === step.digest ? progress : progress && { ...progress, pinned: undefined };
       },
@@ -233,9 +208,9 @@ class MigrationRun {
     return changed;
   }
 
-  async #define(step: Step): Promise<void> {
-    const isRepeated = this.#record.begun?.digest === step.digest;
-    await this.#save({ begun: { digest: step.digest }, effects: this.#extendEffects(step) });
+  async #define(position: number, step: Step): Promise<void> {
+    const isRepeated = this.#record.statements.at(position)?.digest === step.digest;
+    await this.#save(this.#withStatement(position, { state: 'begun' }));
     const pause = async (): Promise<void> => {
       await this.#options.sleep(POLL_MS);
       this.#checkLock();
@@ -246,15 +221,26 @@ class MigrationRun {
     } catch (error) {
       // Otherwise the next run would take the missing index of a mistyped DROP for its own work.
       if (!isRepeated && error instanceof HoldfastError && error.outcome === 'not_applied')
-        await this.#save({ begun: undefined, effects: this.#record.effects.slice(0, -1) });
+        await this.#save({ ...this.#record, statements: this.#record.statements.with(position, null) });
       throw error;
     }
   }
 
-  /** The effects for the next write of the record, up to which the current statement has then run. */
-  #extendEffects(step: Step): readonly Effect[] {
-    const { done, effects } = this.#record;
-    return [...effects.slice(0, done.length), { ...toEffect(step), first: effects.at(done.length)?.first }];
+  /** The record for its next write, up to whose revision the statement at this position has then run. */
+  #withStatement(
+    position: number,
+    status: Pick<StatementRecord, 'state' | 'progress' | 'following'>,
+  ): MigrationRecord {
+    const { statements } = this.#record;
+    assert(position <= statements.length, 'statements begin in the order of their file');
+    const step = this.#migration.steps[position];
+    const statement = {
+      ...toEffect(step),
+      digest: step.digest,
+      first: statements.at(position)?.first,
+      ...status,
+    };
+    return { ...this.#record, statements: statements.toSpliced(position, 1, statement) };
   }
 
   /** @param record as the checkpoint has just read or written it */
@@ -262,11 +248,7 @@ class MigrationRun {
     if (record !== undefined) this.#record = stamp(record, this.#checkpoint.revision);
   }
 
-  #save(change: Partial<MigrationRecord>): Promise<void> {
-    return this.#replace({ ...this.#record, ...change });
-  }
-
-  async #replace(record: MigrationRecord): Promise<void> {
+  async #save(record: MigrationRecord): Promise<void> {
     const { revision } = this.#checkpoint;
     const isWritten = await this.#checkpoint.write(record).catch((error: unknown) => {
       if (!(error instanceof HoldfastError) || error.outcome === 'not_applied') throw error;
@@ -287,10 +269,10 @@ class MigrationRun {
     if (this.#lock.signal.aborted) throw overtaken();
   }
 
-  #locate(cause: HoldfastError, { line }: Step): HoldfastError {
-    const { begun } = this.#record;
-    const rows =
-      begun?.progress === undefined ? '' : `; it has changed ${begun.progress.changed} rows so far`;
+  #locate(cause: HoldfastError, position: number): HoldfastError {
+    const { line } = this.#migration.steps[position];
+    const progress = this.#record.statements.at(position)?.progress;
+    const rows = progress === undefined ? '' : `; it has changed ${progress.changed} rows so far`;
     const detail = `${this.#migration.file}:${line}: ${cause.detail ?? cause.message}${rows}. The next run continues at this statement`;
     return new HoldfastError(cause.code, {
       detail,

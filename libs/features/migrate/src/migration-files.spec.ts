@@ -1,7 +1,10 @@
 import { describe, expect, it } from 'vitest';
 import { checkChange } from './batches.ts';
-import { findPending, type MigrationRecord } from './history.ts';
+import { type MigrationRecord, toEffect } from './history.ts';
 import { readMigrations } from './migration-files.ts';
+import { planRun } from './plan.ts';
+import type { History } from './records.ts';
+import { assess } from './restore-impact.ts';
 
 const parse = (files: Readonly<Record<string, string>>) =>
   readMigrations({ names: Object.keys(files), read: (path) => files[path] });
@@ -47,13 +50,20 @@ describe('after two migrations', () => {
   const records = parse(FILES).map(({ version, file, steps }): MigrationRecord => ({
     version,
     file,
-    done: steps.map(({ digest }) => digest),
-    effects: [],
+    statements: steps.map((step) => ({ ...toEffect(step), digest: step.digest, state: 'applied' })),
     started_at: '',
     applied_at: '',
   }));
+  const history: History = {
+    assessments: assess(records, new Map([['a', []]]), new Map()),
+    revisions: new Map(),
+    revision: 1,
+    keyspaces: [],
+    restoredAt: 0,
+    undecided: new Map(),
+  };
   const pending = (files: Readonly<Record<string, string>>) =>
-    findPending(parse(files), records, false).map(({ file }) => file);
+    planRun(parse(files), history, {}, '').runs.map(({ file }) => file);
 
   it('only later files are pending, whatever comments and layout the others have', () => {
     const changed = {

@@ -1,10 +1,20 @@
 import { badRequest, HoldfastError } from '@holdfast/wire';
-import { type Effect, findPending, listUsedKeyspaces, type MigrationRecord } from './history.ts';
+import {
+  checkFiles,
+  type Effect,
+  isComplete,
+  listDue,
+  listUsedKeyspaces,
+  type MigrationRecord,
+  newRecord,
+  type StatementRecord,
+  toEffect,
+} from './history.ts';
 import type { Migration } from './migration-files.ts';
 import type { Step } from './migration-step.ts';
 import { type Assessment, rewind } from './restore-impact.ts';
 import { type History, isInDoubt } from './records.ts';
-import type { IfReplaced } from './batches.ts';
+import type { BatchProgress, IfReplaced } from './batches.ts';
 
 /** What an operator has decided about a run, and about migrations that cannot simply run. */
 export interface Decisions {
@@ -22,139 +32,205 @@ export interface Decisions {
   readonly lastRestore?: number | undefined;
 }
 
-/** A migration that has to run, or to be marked as applied. */
-export interface PlannedRun {
-  readonly migration: Migration;
-  /** Replaces the stored record before the run. */
-  readonly record?: MigrationRecord | undefined;
-  /** The revision of the stored record on which the plan rests; 0: there is none. */
-  readonly revision: number;
-  readonly isMarked?: boolean;
+/** The work of a run. Once `writes` are stored, the records alone say what is left, so any later run can continue (ADR 0159). */
+export interface Plan {
+  /** The records that one transaction must store before any statement runs. */
+  readonly writes: readonly MigrationRecord[];
+  /** The migrations that those writes record as applied. */
+  readonly marked: readonly Migration[];
+  /** The migrations that have to run, in order. */
+  readonly runs: readonly Migration[];
 }
 
-/** The numbers of the migrations that restores have undone completely. */
-export function listUndone(assessments: readonly Assessment[]): ReadonlySet<number> {
-  return new Set(assessments.filter(({ isUndone }) => isUndone).map(({ record }) => record.version));
+/** One migration in the result of a dry run. */
+export interface MigrationState {
+  readonly version: number;
+  readonly file: string;
+  /** `partial`: it is running, or it has failed or was interrupted. `inconsistent`: after a restore, an operator must decide about it. */
+  readonly state: 'pending' | 'partial' | 'applied' | 'inconsistent';
+  readonly appliedAt: string | undefined;
+  /** The progress of the statement at which a partial migration stands. */
+  readonly progress: BatchProgress | undefined;
 }
 
 /**
- * The migrations that have to run, in order.
+ * The state of each file, and of each record without a file, by their numbers.
+ *
+ * @throws HoldfastError as {@link checkFiles}
+ */
+export function listStates(
+  migrations: readonly Migration[],
+  history: History,
+  acceptsEdit: boolean,
+): readonly MigrationState[] {
+  const records = rewindAll(history);
+  checkFiles(migrations, [...records.values()], acceptsEdit);
+  const states = new Map<number, MigrationState>();
+  for (const { version, file } of migrations)
+    states.set(version, { version, file, state: 'pending', appliedAt: undefined, progress: undefined });
+  for (const { record, impact, isUndone } of history.assessments) {
+    const { version, file, applied_at: appliedAt, statements } = record;
+    if (isUndone && (impact !== 'mixed' || !states.has(version))) continue;
+    const recorded = appliedAt === undefined ? 'partial' : 'applied';
+    const progress = statements.find((one) => one?.state === 'begun')?.progress;
+    states.set(version, {
+      version,
+      file,
+      state: impact === 'intact' ? recorded : 'inconsistent',
+      appliedAt,
+      progress,
+    });
+  }
+  for (const migration of migrations) {
+    const { version } = migration;
+    if (
+      (findDoubtfulStep(migration, records.get(version), history) ?? findReordering(migration, records)) !==
+      undefined
+    )
+      states.set(version, { ...states.get(version)!, state: 'inconsistent' });
+  }
+  return [...states.values()].sort((a, b) => a.version - b.version);
+}
+
+/**
+ * Decides about all migrations at once, including those beyond `to`.
  *
  * @param now in ISO 8601
- * @throws HoldfastError `HF_CONFLICT` if a restore has undone a part of one, and no decision covers it; as {@link findPending}
+ * @throws HoldfastError `HF_CONFLICT` if a restore has affected one, and no decision covers it; as {@link checkFiles}
  */
-export function planRuns(
+export function planRun(
   migrations: readonly Migration[],
-  { assessments, revisions, restoredAt, undecided, keyspaces }: History,
-  {
-    acceptsEdit = false,
-    ifReplaced,
-    reapply = [],
-    markApplied = [],
-    to = Number.POSITIVE_INFINITY,
-  }: Decisions,
+  history: History,
+  decisions: Decisions,
   now: string,
-): readonly PlannedRun[] {
+): Plan {
+  const { acceptsEdit = false, reapply = [], markApplied = [], to = Number.POSITIVE_INFINITY } = decisions;
+  const versions = new Set(migrations.map(({ version }) => version));
   for (const number of [...reapply, ...markApplied]) {
-    if (!migrations.some(({ version }) => version === number))
-      throw badRequest(`there is no migration ${number}`);
+    if (!versions.has(number)) throw badRequest(`there is no migration ${number}`);
     if (reapply.includes(number) && markApplied.includes(number))
       throw badRequest(`migration ${number} cannot be both applied again and marked as applied`);
   }
-  // The statements that run again can have been corrected.
-  const records = assessments.map((one) =>
-    one.impact !== 'intact' && reapply.includes(one.record.version) ? rewind(one) : one.record,
-  );
-  const pending = findPending(migrations, records, acceptsEdit, listUndone(assessments));
-  const byVersion = new Map(assessments.map((one) => [one.record.version, one]));
-  const runs = migrations.flatMap((migration): PlannedRun | [] => {
-    const { version, file } = migration;
-    const found = byVersion.get(version);
-    const run = { migration, revision: revisions.get(version) ?? 0 };
-    const isIntact = found === undefined || found.impact === 'intact';
-    if (isIntact && !pending.includes(migration)) return [];
-    if (markApplied.includes(version))
-      return { ...run, record: { ...toMarked(migration, found, now), accepted: restoredAt }, isMarked: true };
-    if (found !== undefined && found.obstacles.length > 0)
-      throw undecidedError(
-        `${file}: a restore has affected this migration, and it cannot be repeated, because these keyspaces are gone or have later changes: ${found.obstacles.join(', ')}. Bring them to the moment of that restore too, or repair the data yourself and record the file as applied with --mark-applied ${[...markApplied, version].join()}`,
+  const assessments = new Map(history.assessments.map((one) => [one.record.version, one]));
+  const records = rewindAll(history);
+  checkFiles(migrations, [...records.values()], acceptsEdit);
+
+  const open = migrations.filter(({ version }) => records.get(version)?.applied_at === undefined);
+  const marked = open.filter(({ version }) => markApplied.includes(version));
+  const runs = open.filter(({ version }) => version <= to && !markApplied.includes(version));
+  const lastNamed = Math.max(...reapply, ...markApplied);
+  for (const migration of open) {
+    const { version } = migration;
+    const rewound = records.get(version) ?? newRecord(migration, now);
+    const record = marked.includes(migration)
+      ? toMarked(migration, rewound, history, now)
+      : decide(migration, rewound, assessments.get(version), history, decisions);
+    // A file without a record would look as if it had been inserted before a later one that this plan records.
+    if (records.has(version) || version <= lastNamed) records.set(version, record);
+  }
+  if (runs.length + marked.length === 0) return { writes: [], marked, runs };
+
+  for (const { record, impact, isUndone, obstacles } of history.assessments) {
+    if (versions.has(record.version) || impact === 'intact') continue;
+    if (!isUndone)
+      throw conflictError(
+        `a restore has affected ${record.file}, which may be partly in effect, but its file is missing`,
       );
-    if (!isIntact) checkCorrection(migration, found, assessments);
-    const doubtful = findDoubtfulStep(migration, found, undecided);
-    if (doubtful !== undefined) {
-      if (!reapply.includes(version))
-        throw undecidedError(
-          `${file}: after a restore, the records do not show whether ${doubtful.action.keyspace} has this migration already. Run it with --reapply ${[...reapply, version].join()}, or record it as applied with --mark-applied ${[...markApplied, version].join()}`,
-        );
-      const known = isIntact ? found?.record : rewind(found);
-      const record = {
-        version,
-        started_at: now,
-        done: [],
-        effects: [],
-        ...known,
-        file,
-        accepted: restoredAt,
-      };
-      return { ...run, record };
-    }
-    if (isIntact) return run;
-    if (found.impact === 'undone' || reapply.includes(version))
-      return { ...run, record: { ...rewind(found), file } };
-    const { record, intact } = found;
-    const isOnlyBegun = record.done.every((_, i) => intact.includes(i));
-    if (ifReplaced !== undefined && isOnlyBegun)
-      return { ...run, record: { ...record, accepted: restoredAt } };
-    const touched = [...record.effects.keys()].filter((i) => !intact.includes(i));
-    const places = touched.map((i) => `${i + 1} (${record.effects[i].keyspace})`).join(', ');
-    const alternative = isOnlyBegun
-      ? 'continue at the checkpoint with --if-replaced continue'
-      : `record the whole file as applied with --mark-applied ${[...markApplied, version].join()}`;
-    const verb =
-      found.impact === 'split'
-        ? 'has undone only these statements'
-        : 'may have undone these statements or changed what they have read, and they are not known to be safe to repeat';
-    throw undecidedError(
-      `${file}: a restore ${verb}: ${places}. Bring all keyspaces of the file to the same moment, run these statements again with --reapply ${[...reapply, version].join()}, or ${alternative}`,
+    // Its repetition must still be refused if the file returns.
+    if (obstacles.length > 0) records.delete(record.version);
+  }
+  for (const migration of runs) {
+    const reordering = findReordering(migration, records);
+    if (reordering !== undefined) throw conflictError(reordering);
+  }
+  if (history.restoredAt > 0) checkKeyspaces(runs, records, history);
+  const writes = [...records.values()].filter((record) => record !== assessments.get(record.version)?.record);
+  return { writes, marked, runs };
+}
+
+/** The records by their numbers, without the statements that restores have touched. Those can have been corrected in the files. */
+function rewindAll({ assessments, revision }: History): Map<number, MigrationRecord> {
+  return new Map(assessments.map((one) => [one.record.version, rewind(one, revision)]));
+}
+
+/** The record with which a migration runs. @throws HoldfastError `HF_CONFLICT` if it cannot run, or needs a decision */
+function decide(
+  migration: Migration,
+  rewound: MigrationRecord,
+  found: Assessment | undefined,
+  history: History,
+  { acceptsEdit = false, ifReplaced, reapply = [], markApplied = [] }: Decisions,
+): MigrationRecord {
+  const { version, file } = migration;
+  const { restoredAt } = history;
+  const reapplyOption = `--reapply ${[...reapply, version].join()}`;
+  const markOption = `--mark-applied ${[...markApplied, version].join()}`;
+  if (found !== undefined && found.obstacles.length > 0)
+    throw conflictError(
+      `${file}: a restore has affected this migration, and it cannot be repeated, because these keyspaces are gone or have later changes: ${found.obstacles.join(', ')}. Bring them to the moment of that restore too, or repair the data yourself and record the file as applied with ${markOption}`,
     );
-  });
-  const due = runs.filter(({ migration }) => migration.version <= to);
-  if (restoredAt > 0) checkKeyspaces(due, byVersion, keyspaces);
-  // Only the last decision ends the doubt, so that an interrupted run asks about the remaining migrations again.
-  const last = runs.findLast(({ migration: { version } }) => [...reapply, ...markApplied].includes(version));
-  return due.map((run) =>
-    run === last && run.record !== undefined
-      ? { ...run, record: { ...run.record, settled: restoredAt } }
-      : run,
+  const doubtful = findDoubtfulStep(migration, rewound, history);
+  if (doubtful !== undefined) {
+    if (reapply.includes(version)) return { ...rewound, accepted: restoredAt, settled: restoredAt };
+    throw conflictError(
+      `${file}: after a restore, the records do not show whether ${doubtful.action.keyspace} has this migration already. Run it with ${reapplyOption}, or record it as applied with ${markOption}`,
+    );
+  }
+  if (found === undefined || found.impact === 'intact') return rewound;
+  if (reapply.includes(version)) return { ...rewound, settled: restoredAt };
+  if (found.impact === 'undone') return rewound;
+
+  const { record, impact, touched, revived } = found;
+  const affected = [
+    ...touched.map((position) => ({ ...record.statements[position]!, position })),
+    ...revived,
+  ];
+  const canContinue =
+    impact === 'mixed' && revived.length === 0 && !touched.some((i) => isComplete(record.statements[i]));
+  if (canContinue && ifReplaced !== undefined) {
+    checkFiles([migration], [record], acceptsEdit);
+    return { ...record, accepted: restoredAt };
+  }
+  const places = new Set(affected.map(({ position, keyspace }) => `${position + 1} (${keyspace})`));
+  const problem =
+    impact === 'split'
+      ? 'a restore has undone only these statements'
+      : 'keyspaces of these statements were restored or deleted, and they are not known to be safe to repeat';
+  const alternative = canContinue
+    ? 'continue at the checkpoint with --if-replaced continue'
+    : `record the whole file as applied with ${markOption}`;
+  throw conflictError(
+    `${file}: ${problem}: ${[...places].join(', ')}. Bring all keyspaces of the file to the same moment, run these statements again with ${reapplyOption}, or ${alternative}`,
   );
 }
 
-/**
- * The assessment covers the statements that have run. A corrected file can use other keyspaces.
- *
- * @throws HoldfastError `HF_CONFLICT` if a new statement conflicts with a later one that is still in effect
- */
-function checkCorrection(
-  { file, version, steps }: Migration,
-  { record }: Assessment,
-  all: readonly Assessment[],
-): void {
+/** Describes a due statement that would run after a later one with which it conflicts, if there is any. */
+function findReordering(
+  migration: Migration,
+  records: ReadonlyMap<number, MigrationRecord>,
+): string | undefined {
+  const own = records.get(migration.version);
+  if (own === undefined) return undefined;
   const uses = (effect: Effect, name: string): boolean => listUsedKeyspaces(effect).includes(name);
-  for (const [position, step] of steps.entries()) {
-    if (step.digest === (record.done.at(position) ?? record.kept?.[position]?.digest)) continue;
-    const added = toEffect(step);
-    const later = all.find(({ record: { version: other, effects }, intact }) =>
-      intact.some(
-        (i) =>
-          (other === version ? i > position : other > version) &&
-          (uses(added, effects[i].keyspace) || uses(effects[i], added.keyspace)),
-      ),
-    );
-    if (later !== undefined)
-      throw undecidedError(
-        `${file}:${step.line}: this statement shares a keyspace with a later one of ${later.record.file}, which is still in effect: roll that back too, or move the statement to a new migration`,
-      );
+  for (const [position, step] of listDue(migration, own)) {
+    const effect = toEffect(step);
+    // A statement is rewound only if the flow of rows through all that had run by then allows its repetition.
+    const judgedAt =
+      own.rewound?.findLast((one) => one.position === position && one.digest === step.digest)?.at ?? 0;
+    const conflicts = (later: StatementRecord | null): boolean =>
+      later !== null &&
+      later.state !== 'marked' &&
+      later.first! > judgedAt &&
+      (uses(effect, later.keyspace) || uses(later, effect.keyspace));
+    for (const { version, file, statements } of records.values()) {
+      if (
+        version >= own.version &&
+        statements.slice(version === own.version ? position + 1 : 0).some(conflicts)
+      )
+        return `${migration.file}:${step.line}: this statement shares a keyspace with a later one of ${file}, which is still in effect: roll that back too, or move the statement to a new migration`;
+    }
   }
+  return undefined;
 }
 
 /**
@@ -163,52 +239,43 @@ function checkCorrection(
  * @throws HoldfastError `HF_CONFLICT` if a statement would use a keyspace that does not exist by then
  */
 function checkKeyspaces(
-  runs: readonly PlannedRun[],
-  byVersion: ReadonlyMap<number, Assessment>,
-  keyspaces: History['keyspaces'],
+  runs: readonly Migration[],
+  records: ReadonlyMap<number, MigrationRecord>,
+  { keyspaces }: History,
 ): void {
   const existing = new Set(keyspaces.map(({ name }) => name));
-  for (const { migration, record = byVersion.get(migration.version)?.record } of runs) {
-    for (const [i, step] of migration.steps.entries()) {
-      const { action, line } = step;
-      if (i < (record?.done.length ?? 0) || record?.kept?.[i] !== undefined) continue;
+  for (const migration of runs) {
+    const record = records.get(migration.version);
+    for (const [position, step] of listDue(migration, record)) {
+      const { action, line, digest } = step;
       if (action.kind === 'createKeyspace') existing.add(action.keyspace);
-      const isOptional = action.kind === 'dropKeyspace' && action.isConditional;
+      const hasBegun = record?.statements.at(position)?.digest === digest;
+      const isOptional = action.kind === 'dropKeyspace' && (action.isConditional || hasBegun);
       const used = isOptional ? [] : listUsedKeyspaces(toEffect(step));
       const missing = used.find((name) => !existing.has(name));
       if (action.kind === 'dropKeyspace') existing.delete(action.keyspace);
       if (missing !== undefined)
-        throw undecidedError(
+        throw conflictError(
           `${migration.file}:${line}: this statement uses ${missing}, which does not exist: restore that keyspace too, correct the file, or record it as applied with --mark-applied`,
         );
     }
   }
 }
 
-/** The first statement that has to run according to the records, although its keyspace may have its effect already. */
-export function findDoubtfulStep(
-  { steps }: Migration,
-  found: Assessment | undefined,
-  undecided: History['undecided'],
+/** The first statement that has to run according to the record, although its keyspace may have its effect already. */
+function findDoubtfulStep(
+  migration: Migration,
+  record: MigrationRecord | undefined,
+  { undecided }: History,
 ): Step | undefined {
-  const { done = [] } = found?.record ?? {};
-  return steps
-    .slice(found?.isUndone === true ? 0 : done.length)
-    .find(({ action }) => isInDoubt(undecided, action.keyspace, found?.record));
+  return listDue(migration, record).find(([, { action }]) =>
+    isInDoubt(undecided, action.keyspace, record),
+  )?.[1];
 }
 
-function undecidedError(detail: string): HoldfastError {
+/** An error that no retry resolves, because an operator has to act. */
+function conflictError(detail: string): HoldfastError {
   return new HoldfastError('HF_CONFLICT', { detail, outcome: 'not_applied', retryable: false });
-}
-
-/** The effect of a statement, still without its revisions. */
-export function toEffect({ action }: Step): Effect {
-  const { kind, keyspace } = action;
-  return {
-    kind,
-    keyspace,
-    ...(action.kind === 'change' && action.sources.length > 0 && { sources: action.sources }),
-  };
 }
 
 /**
@@ -216,22 +283,16 @@ export function toEffect({ action }: Step): Effect {
  * between is reported.
  */
 function toMarked(
-  { version, file, steps }: Migration,
-  found: Assessment | undefined,
+  { steps }: Migration,
+  record: MigrationRecord,
+  { restoredAt, revision }: History,
   now: string,
 ): MigrationRecord {
-  const effects = steps.map((step, i) => {
-    const known = found?.record.effects.at(i);
-    const isKept = known !== undefined && found?.intact.includes(i) === true && i < found.record.done.length;
-    return isKept ? known : { ...toEffect(step), first: known?.first ?? 1 };
+  const statements = steps.map((step, position): StatementRecord => {
+    const known = record.statements.at(position);
+    if (isComplete(known)) return known!;
+    const first = (known ?? record.rewound?.findLast((one) => one.position === position))?.first ?? 1;
+    return { ...toEffect(step), digest: step.digest, state: 'marked', first, last: revision };
   });
-  return {
-    version,
-    file,
-    started_at: now,
-    earlier: found?.record.earlier,
-    settled: found?.record.settled,
-    done: steps.map(({ digest }) => digest),
-    effects,
-  };
+  return { ...record, statements, accepted: restoredAt, settled: restoredAt, applied_at: now };
 }

@@ -19,6 +19,8 @@ export interface History {
   readonly assessments: readonly Assessment[];
   /** The revisions of the records, by their numbers. */
   readonly revisions: ReadonlyMap<number, number>;
+  /** The revision of the latest write of a record, or of the latest restore. */
+  readonly revision: number;
   /** The keyspaces that exist. */
   readonly keyspaces: readonly KeyspaceInfo[];
   /** The revision of the latest restore of any keyspace; 0: none. */
@@ -79,7 +81,7 @@ async function readRows(client: Client, keyspace: string): Promise<readonly Row[
       .keyspace<MigrationRecord | null>(keyspace)
       .scan({ prefix: RECORD_PREFIX, consistency: 'strong' })) {
       const { value, revision } = row;
-      if (!Array.isArray(value?.effects) || typeof value.version !== 'number')
+      if (!Array.isArray(value?.statements) || typeof value.version !== 'number')
         throw badRequest(
           `${keyspace} has rows under ${RECORD_PREFIX} that are not records of migrations: choose another keyspace`,
         );
@@ -110,6 +112,7 @@ async function toHistory(client: Client, keyspace: string, rows: readonly Row[])
     ),
     undecided: new Map(doubts.filter(([, until]) => until > settledAt)),
     revisions: new Map(rows.map(({ value, revision }) => [value.version, revision])),
+    revision: rows.reduce((latest, { revision }) => Math.max(latest, revision), findLastRestore(keyspaces)),
     keyspaces,
     restoredAt: findLastRestore(keyspaces),
   };
@@ -125,8 +128,8 @@ export async function inspectRecords(client: Client, keyspace: string): Promise<
     if (rows.length === 0) return [];
     const { assessments, undecided } = await toHistory(client, keyspace, rows);
     return assessments.map(({ record, impact }) => {
-      const { version, file, applied_at, effects } = record;
-      const keyspaces = effects.map((one) => one.keyspace);
+      const { version, file, applied_at, statements, rewound = [] } = record;
+      const keyspaces = [...statements, ...rewound].flatMap((one) => one?.keyspace ?? []);
       // A run that the records have lost can have repeated what they show as undone.
       const isMixed = impact !== 'intact' && keyspaces.some((name) => isInDoubt(undecided, name, record));
       return {

@@ -1,8 +1,13 @@
 /** What restores of keyspaces have done to applied migrations (ADR 0159). */
 import type { KeyspaceInfo } from '@holdfast/client';
-import { badRequest } from '@holdfast/wire';
 import { judgeStatements, type Statement, type StatementState } from './data-flow.ts';
-import type { Effect, MigrationRecord } from './history.ts';
+import {
+  type Effect,
+  isComplete,
+  listRecorded,
+  type MigrationRecord,
+  type RewoundStatement,
+} from './history.ts';
 import { STATEMENTS_MAX } from './migration-files.ts';
 
 /** `split`: some statements were undone completely, and the others not at all. `mixed`: it is not safe to repeat them. */
@@ -14,8 +19,10 @@ export interface Assessment {
   readonly impact: Impact;
   /** Nothing of it is left, even if it is not safe to repeat, so its file can be edited or removed. */
   readonly isUndone: boolean;
-  /** The positions of the statements that no restore has touched. */
-  readonly intact: readonly number[];
+  /** The positions of the statements that restores have touched. */
+  readonly touched: readonly number[];
+  /** The earlier runs of statements whose effects a restore may have brought back. */
+  readonly revived: readonly RewoundStatement[];
   /** The keyspaces that are gone or have later changes, so that a repetition would be wrong. */
   readonly obstacles: readonly string[];
 }
@@ -24,12 +31,10 @@ type Restores = NonNullable<KeyspaceInfo['restores']>;
 
 /** Fills in the revisions that a record could not contain when it was written. */
 export function stamp(record: MigrationRecord, revision: number, earliest = revision): MigrationRecord {
-  const effects = record.effects.map((one) => ({
-    ...one,
-    first: one.first ?? earliest,
-    last: one.last ?? revision,
-  }));
-  return { ...record, effects };
+  const statements = record.statements.map(
+    (one) => one && { ...one, first: one.first ?? earliest, last: one.last ?? revision },
+  );
+  return { ...record, statements };
 }
 
 /**
@@ -97,37 +102,31 @@ export function assess(
           effect,
           (restores.get(effect.keyspace) ?? []).filter(({ until }) => until > accepted),
         );
+  const isRevived = (record: MigrationRecord, statement: RewoundStatement): boolean =>
+    (restores.get(statement.keyspace) ?? []).some(
+      ({ after, until }) => after <= statement.at && until > Math.max(statement.at, record.accepted ?? 0),
+    ) && judgeIn(record, statement) !== 'undone';
   const statements = records.flatMap((record) =>
-    record.effects.map((effect): Statement => ({
+    listRecorded(record).map(([, effect]): Statement => ({
       effect,
+      isInPartialMigration: record.applied_at === undefined && isComplete(effect),
       judge: (keyspace, one) => judgeIn(record, { ...one, keyspace }),
     })),
   );
   const all = judgeStatements(statements, (name) => restores.has(name));
   let next = 0;
   return records.map((record) => {
-    const { effects, earlier = [], kept = {} } = record;
-    const verdicts = all.slice(next, (next += effects.length));
-    const intact = [...effects.keys()].filter((i) => verdicts[i].state === 'intact');
+    const positions = listRecorded(record).map(([position]) => position);
+    const verdicts = all.slice(next, (next += positions.length));
+    const touched = positions.filter((_, i) => verdicts[i].state !== 'intact');
+    const revived = (record.rewound ?? []).filter((statement) => isRevived(record, statement));
+    const isUndone = revived.length === 0 && verdicts.every(({ state }) => state === 'undone');
     const obstacles = [...new Set(verdicts.flatMap((one) => one.obstacles))];
-    if (intact.length === effects.length)
-      return { record, impact: 'intact', isUndone: false, intact, obstacles };
-    const affected = new Set(
-      effects.filter((_, i) => verdicts[i].state !== 'intact').map(({ keyspace }) => keyspace),
-    );
-    const isRevived = earlier.some(
-      (one) => affected.has(one.keyspace) && restores.has(one.keyspace) && judgeIn(record, one) !== 'undone',
-    );
-    const isUndone =
-      !isRevived && verdicts.every(({ state }) => state === 'undone') && Object.keys(kept).length === 0;
-    const isRepeatable = !isRevived && !verdicts.some(({ isDoubtful }) => isDoubtful);
-    return {
-      record,
-      impact: isRepeatable ? (isUndone ? 'undone' : 'split') : 'mixed',
-      isUndone,
-      intact,
-      obstacles,
-    };
+    const facts = { record, isUndone, touched, revived, obstacles };
+    if (revived.length > 0 || verdicts.some(({ isDoubtful }) => isDoubtful))
+      return { ...facts, impact: 'mixed' };
+    if (touched.length === 0) return { ...facts, impact: 'intact' };
+    return { ...facts, impact: isUndone ? 'undone' : 'split' };
   });
 }
 
@@ -147,26 +146,23 @@ function judge(
   return kind === 'change' && restores.some(bringsRowsBack) ? 'mixed' : 'undone';
 }
 
-/** The record from which a run repeats the statements that restores have touched. */
-export function rewind({ record, intact }: Assessment): MigrationRecord {
-  const { version, file, started_at, done, effects, earlier = [] } = record;
-  if (intact.includes(done.length) && record.begun?.progress !== undefined)
-    throw badRequest(
-      `${file} stands within a statement that was not undone, which would change rows twice: roll ${effects[done.length].keyspace} back too, or use --mark-applied`,
-    );
-  const ahead = Object.entries(record.kept ?? {}).filter(([i]) => Number(i) >= done.length);
-  const kept = intact
-    .filter((i) => i < done.length)
-    .map((i) => [i, { digest: done[i], effect: effects[i] }] as const);
+/** The record in which the statements that restores have touched are pending again. @param at the current revision */
+export function rewind({ record, impact, touched, revived }: Assessment, at: number): MigrationRecord {
+  if (impact === 'intact') return record;
+  const earlier = (record.rewound ?? []).map((one) => (revived.includes(one) ? { ...one, at } : one));
+  const added = touched.map((position) => {
+    const {
+      state: _state,
+      progress: _progress,
+      following: _following,
+      ...statement
+    } = record.statements[position]!;
+    return { ...statement, position, at };
+  });
   return {
-    version,
-    file,
-    started_at,
-    done: [],
-    effects: [],
-    accepted: record.accepted,
-    settled: record.settled,
-    kept: Object.fromEntries([...ahead, ...kept]),
-    earlier: [...earlier, ...effects.filter((_, i) => !intact.includes(i))].slice(-STATEMENTS_MAX),
+    ...record,
+    statements: record.statements.map((one, position) => (touched.includes(position) ? null : one)),
+    rewound: [...earlier, ...added].slice(-STATEMENTS_MAX),
+    applied_at: undefined,
   };
 }

@@ -13,9 +13,9 @@ import {
   migrate as apply,
   type MigrateOptions as RunOptions,
   MIGRATIONS_KEYSPACE,
-  type MigrationState,
 } from '../migrate.ts';
 import { type Migration, readMigrations } from '../migration-files.ts';
+import type { MigrationState } from '../plan.ts';
 
 export type { MigrationState };
 

@@ -137,6 +137,35 @@ it('stops at a row that fails, and continues with a repaired row or an accepted 
   });
 });
 
+it('gives a checkpoint only to a statement that was edited in place', FULL_SCALE_ONLY, async () => {
+  const world = new World();
+  const [failing, edited, next, repair] = [
+    'n = n + 1',
+    'n = COALESCE(n, 0) + 1',
+    'm = 1',
+    'n = COALESCE(n, 0)',
+  ].map((assignment) => `UPDATE t SET ${assignment} WHERE TRUE;`);
+  await world.run(async () => {
+    await world.fill();
+    await world.client.keyspace('t').set('k1400', {});
+    await expect(world.migrate({ '1.sql': failing + next })).rejects.toThrow('the row k1400');
+    for (const text of [
+      repair + failing + next,
+      repair + edited + next,
+      repair + failing,
+      next,
+      next + edited,
+      edited.replace(' t ', ' other ') + next,
+      `CREATE INDEX n ON t (n); ${next}`,
+    ])
+      await expect(world.migrate({ '1.sql': text }, { acceptsEdit: true })).rejects.toThrow(
+        'edited in place',
+      );
+    await world.migrate({ '1.sql': edited + next.replace('1', '2') }, { acceptsEdit: true });
+    expect(await world.countByN()).toEqual([{ n: 1, c: ROWS }]);
+  });
+});
+
 it('copies and deletes any number of rows, beside writers', FULL_SCALE_ONLY, async () => {
   const world = new World();
   const { client } = world;
@@ -360,7 +389,7 @@ const AT_IS_TIME = { properties: { at: { type: 'string', format: 'date-time' } }
 it.each([
   ['keeps the time and the types of its first batch', '', { dated: 6, times: 1 }],
   ['is bound again after an edit', ' AND TRUE', { dated: 3, times: 2 }],
-])('a statement that continues under another schema %s', async (_, edit, expected) => {
+])('a statement that continues under another schema %s', FULL_SCALE_ONLY, async (_, edit, expected) => {
   const world = new World();
   const { client } = world;
   const t = client.keyspace('t');

@@ -174,7 +174,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     imports: [...libs('io', 'wire', 'catalog', 'coordination', 'client'), 'ipaddr.js'],
     nodeUnder: 'src/',
   },
-  'libs/server/launcher': { imports: libs('io', 'client', 'service'), nodeUnder: 'src/' },
+  'libs/server/launcher': { imports: libs('io', 'io-node', 'client', 'service'), nodeUnder: 'src/' },
   'libs/base/io-node': { imports: libs('io'), nodeUnder: 'src/' },
   'libs/storage/encryption': { imports: libs('io', 'io-node'), nodeUnder: 'src/' },
   'libs/storage/lsm-node': {

@@ -2,7 +2,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { isAlive, readRunFile, until } from '@holdfast/launcher';
+import { readRunFile, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WAIT_MS_MAX, ROOT } from '../../framework/launched-cluster.ts';
 import { CLUSTER, NpmStart, START } from '../../framework/npm-start.ts';
@@ -127,11 +127,15 @@ describe('npm start', () => {
   });
 
   it('leaves no process behind when it is killed itself, and finds its data again', async () => {
-    const pids = readRunFile(npm.directory)?.processes.map(({ pid }) => pid ?? 0) ?? [];
+    const { supervisor, processes } = readRunFile(npm.directory)!;
+    const pids = processes.map(({ pid }) => pid ?? 0);
     const clusterId = readFileSync(join(npm.directory, 'cluster-id'), 'utf8');
     expect(pids).toHaveLength(5);
     npm.script.process.kill('SIGKILL');
     await until('every process is gone', WAIT_MS_MAX, () => pids.every((pid) => !isAlive(pid)));
+    // After a reboot, the recorded pid can belong to another process.
+    const runFile = join(npm.directory, 'run.json');
+    writeFileSync(runFile, readFileSync(runFile, 'utf8').replaceAll(String(supervisor), String(process.pid)));
 
     await npm.start().says('Holdfast is ready');
     expect(readFileSync(join(npm.directory, 'cluster-id'), 'utf8')).toBe(clusterId);
@@ -147,3 +151,11 @@ describe('npm start', () => {
     expect(pids.filter((pid) => isAlive(pid))).toEqual([]);
   });
 });
+
+function isAlive(pid: number): boolean {
+  try {
+    return process.kill(pid, 0);
+  } catch {
+    return false;
+  }
+}

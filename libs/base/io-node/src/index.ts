@@ -15,3 +15,4 @@ export { allocateCounters, SharedCounters } from './threads/shared-counters.ts';
 export { allocateRateLimit, SharedRateLimit } from './threads/shared-rate-limit.ts';
 export { yieldToOtherThreads } from './threads/thread-priority.ts';
 export { WorkerPool } from './threads/worker-pool.ts';
+export { isAlive, ownIdentity } from './process-identity.ts';

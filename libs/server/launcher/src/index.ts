@@ -23,5 +23,5 @@ export {
   readPorts,
 } from './layout.ts';
 export { LocalCluster } from './local-cluster.ts';
-export { isAlive, readRunFile } from './run-file.ts';
+export { readRunFile } from './run-file.ts';
 export { RUNTIME_FLAGS } from './runtime-flags.ts';

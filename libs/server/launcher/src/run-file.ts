@@ -1,5 +1,6 @@
 import { readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import { isAlive, ownIdentity } from '@holdfast/io-node';
 
 /** The running processes, for the tools: written at every change by the process that started them. */
 export interface RunFile {
@@ -13,11 +14,17 @@ export interface RunFile {
   }[];
 }
 
+interface StoredRunFile extends RunFile {
+  /** The identity of the writer. After a reboot or a restart of its container, another process can have its pid. */
+  readonly writer: string;
+}
+
 const RUN_FILE = 'run.json';
 
 export function writeRunFile(dataDirectory: string, run: RunFile): void {
   const path = join(dataDirectory, RUN_FILE);
-  writeFileSync(`${path}.tmp`, `${JSON.stringify(run, undefined, 2)}\n`);
+  const stored: StoredRunFile = { ...run, writer: ownIdentity() };
+  writeFileSync(`${path}.tmp`, `${JSON.stringify(stored, undefined, 2)}\n`);
   renameSync(`${path}.tmp`, path);
 }
 
@@ -27,20 +34,12 @@ export function removeRunFile(dataDirectory: string): void {
 
 /** The record of the running cluster; undefined when there is none, or when its writer has ended. */
 export function readRunFile(dataDirectory: string): RunFile | undefined {
-  let run: RunFile;
   try {
-    run = JSON.parse(readFileSync(join(dataDirectory, RUN_FILE), 'utf8')) as RunFile;
+    const { writer, ...run } = JSON.parse(
+      readFileSync(join(dataDirectory, RUN_FILE), 'utf8'),
+    ) as StoredRunFile;
+    return isAlive(writer) ? run : undefined;
   } catch {
     return undefined;
-  }
-  return isAlive(run.supervisor) ? run : undefined;
-}
-
-export function isAlive(pid: number): boolean {
-  try {
-    process.kill(pid, 0);
-    return true;
-  } catch (error) {
-    return (error as NodeJS.ErrnoException).code === 'EPERM';
   }
 }

@@ -1,3 +1,4 @@
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { createBackup, DirectoryStore, restoreBackup } from '@holdfast/backup';
 import type { Client } from '@holdfast/client';
 import { sleep } from '@holdfast/io';
@@ -150,48 +151,55 @@ it('a bare name is a field, and that of a column is refused if the schema declar
     expect(await listKeys(db, "SELECT t._key FROM t WHERE _value._key = 'own'")).toBe('d');
   }));
 
-it('a request that is under way during a rollback does not reach the restored rows with the old types', () =>
-  withRows(async (db, admin, world) => {
-    await admin.schemas.set('t', TIMES);
-    const { id: backup } = await createBackup(world.backups);
-    await admin.schemas.delete('t');
-    await admin.keyspace('t').delete('c');
-    // It is true for the text of `c`, and not for its instant.
-    const where = "_key = 'c' AND at > '2026-03-01T08:00:00Z'";
-    const restore = { isDone: false };
-    const deletions = [
-      () => db.keyspace('t').delete('c', { where }),
-      () => db.query(`DELETE FROM t WHERE ${where}`).changes(),
-    ];
-    await Promise.all([
-      restoreBackup(world.backups, { backup, part: { keyspace: 't' }, rollback: true }).finally(
-        () => (restore.isDone = true),
-      ),
-      ...deletions.map(async (remove) => {
-        while (!restore.isDone) await Promise.allSettled([remove(), sleep(world.backups.clock, 5)]);
-        await Promise.allSettled([remove()]);
-      }),
-    ]);
-    expect(await listKeys(db)).toBe('c b a');
-  }));
-
-it.each(['index', 'feed'])('a concurrent %s gets the types of a new schema, or prevents it', (kind) =>
-  withRows(async (db, admin, world) => {
-    const outcomes = new Set<string>();
-    // A condition that is valid only for text shows which types it was compiled with.
-    const where = "at > '2026'";
-    for (let delayMs = 0; !outcomes.has('rejected,fulfilled'); delayMs += 1 + (delayMs >> 3)) {
-      const { name } = await admin.keyspaces.create(`race${delayMs}`);
-      const results = await Promise.allSettled([
-        sleep(world.backups.clock, delayMs).then(() => admin.schemas.set(name, TIMES)),
-        sleep(world.backups.clock, 16).then((): Promise<unknown> =>
-          kind === 'index'
-            ? db.indexes.create(name, 'i', ['n'], { where })
-            : db.keyspace(name).feeds.put('f', { queue: 'q', where }),
+it(
+  'a request that is under way during a rollback does not reach the restored rows with the old types',
+  FULL_SCALE_ONLY,
+  () =>
+    withRows(async (db, admin, world) => {
+      await admin.schemas.set('t', TIMES);
+      const { id: backup } = await createBackup(world.backups);
+      await admin.schemas.delete('t');
+      await admin.keyspace('t').delete('c');
+      // It is true for the text of `c`, and not for its instant.
+      const where = "_key = 'c' AND at > '2026-03-01T08:00:00Z'";
+      const restore = { isDone: false };
+      const deletions = [
+        () => db.keyspace('t').delete('c', { where }),
+        () => db.query(`DELETE FROM t WHERE ${where}`).changes(),
+      ];
+      await Promise.all([
+        restoreBackup(world.backups, { backup, part: { keyspace: 't' }, rollback: true }).finally(
+          () => (restore.isDone = true),
         ),
+        ...deletions.map(async (remove) => {
+          while (!restore.isDone) await Promise.allSettled([remove(), sleep(world.backups.clock, 5)]);
+          await Promise.allSettled([remove()]);
+        }),
       ]);
-      outcomes.add(results.map(({ status }) => status).join());
-    }
-    expect([...outcomes]).toEqual(['fulfilled,rejected', 'rejected,fulfilled']);
-  }),
+      expect(await listKeys(db)).toBe('c b a');
+    }),
+);
+
+it.each(['index', 'feed'])(
+  'a concurrent %s gets the types of a new schema, or prevents it',
+  FULL_SCALE_ONLY,
+  (kind) =>
+    withRows(async (db, admin, world) => {
+      const outcomes = new Set<string>();
+      // A condition that is valid only for text shows which types it was compiled with.
+      const where = "at > '2026'";
+      for (let delayMs = 0; !outcomes.has('rejected,fulfilled'); delayMs += 1 + (delayMs >> 3)) {
+        const { name } = await admin.keyspaces.create(`race${delayMs}`);
+        const results = await Promise.allSettled([
+          sleep(world.backups.clock, delayMs).then(() => admin.schemas.set(name, TIMES)),
+          sleep(world.backups.clock, 16).then((): Promise<unknown> =>
+            kind === 'index'
+              ? db.indexes.create(name, 'i', ['n'], { where })
+              : db.keyspace(name).feeds.put('f', { queue: 'q', where }),
+          ),
+        ]);
+        outcomes.add(results.map(({ status }) => status).join());
+      }
+      expect([...outcomes]).toEqual(['fulfilled,rejected', 'rejected,fulfilled']);
+    }),
 );

@@ -253,7 +253,7 @@ describe('a restore into a new cluster', () => {
     },
   );
 
-  it('does not take over when an id would get another name', async () => {
+  it('does not take over when an id would get another name', FULL_SCALE_ONLY, async () => {
     const objects = new World().objects;
     const backups: string[] = [];
     for (const [seed, name] of ['logs', 'users'].entries()) {
@@ -314,29 +314,33 @@ describe('a restore into a new cluster', () => {
     },
   );
 
-  it('does not bring back a record that was removed after its end, when it is resumed', async () => {
-    const source = new World();
-    const apiKey = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: utf8('api-key/ab') };
-    const { id: backup } = await source.run(async () => {
-      await source.client.execute({ kind: OpKind.put, ...apiKey, value: utf8('{}') });
-      await source.client.keyspace('default').set('k', 1);
-      return createBackup(source.backups);
-    });
-    const target = new World(2, source.objects);
-    await target.run(async () => {
-      let checkpoint: Json | undefined;
-      await restoreBackup(target.backups, {
-        backup,
-        apiKeys: true,
-        onCheckpoint: async (last) => void (checkpoint = last),
+  it(
+    'does not bring back a record that was removed after its end, when it is resumed',
+    FULL_SCALE_ONLY,
+    async () => {
+      const source = new World();
+      const apiKey = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: utf8('api-key/ab') };
+      const { id: backup } = await source.run(async () => {
+        await source.client.execute({ kind: OpKind.put, ...apiKey, value: utf8('{}') });
+        await source.client.keyspace('default').set('k', 1);
+        return createBackup(source.backups);
       });
-      await target.client.execute({ kind: OpKind.delete, ...apiKey });
-      expect(await restoreBackup(target.backups, { checkpoint, apiKeys: true })).toMatchObject({ rows: 1 });
-      expect((await target.client.execute({ kind: OpKind.get, ...apiKey })).found).toBe(false);
-    });
-  });
+      const target = new World(2, source.objects);
+      await target.run(async () => {
+        let checkpoint: Json | undefined;
+        await restoreBackup(target.backups, {
+          backup,
+          apiKeys: true,
+          onCheckpoint: async (last) => void (checkpoint = last),
+        });
+        await target.client.execute({ kind: OpKind.delete, ...apiKey });
+        expect(await restoreBackup(target.backups, { checkpoint, apiKeys: true })).toMatchObject({ rows: 1 });
+        expect((await target.client.execute({ kind: OpKind.get, ...apiKey })).found).toBe(false);
+      });
+    },
+  );
 
-  it('loses no write of a client that knows an earlier id of its keyspace', async () => {
+  it('loses no write of a client that knows an earlier id of its keyspace', FULL_SCALE_ONLY, async () => {
     const source = new World();
     const { id: backup } = await source.run(async () => {
       await createBackup(source.backups);
@@ -381,49 +385,59 @@ describe('a restore into a new cluster', () => {
     });
   });
 
-  it('is completed, and clears nothing, when it is repeated after some ranges have opened', async () => {
-    const source = new World();
-    const [other, backup] = await source.run(async () => {
-      const first = await createBackup(source.backups);
-      await createUsers(source.client, 10);
-      return [first.id, (await createBackup(source.backups)).id];
-    });
-    const target = new World(2, source.objects);
-    await target.run(async () => {
-      const { client } = target;
-      let ends = 0;
-      const isEnd = (value: Uint8Array | undefined) => readRestoreRequest(value!).step === 'end';
-      await interrupt(
-        target,
-        backup,
-        ({ kind, value }) => kind === OpKind.restoreStep && isEnd(value) && ++ends === 2,
-      );
-      await client.keyspace('default').set('a', 'acknowledged');
-      await expect(client.indexes.delete('users', 'by-mail')).rejects.toThrow('is being restored');
-      await expect(restoreBackup(target.backups, { backup: other })).rejects.toThrow('has written all rows');
-      await restoreBackup(target.backups, { backup });
-      expect(await target.values('default')).toEqual({ a: 'acknowledged' });
-      await client.keyspace('users').set('new', { mail: 'new@x' });
-      await expect(client.keyspace('users').set('x', { mail: '1@x' })).rejects.toThrow('HF_NOT_UNIQUE');
-    });
-  });
+  it(
+    'is completed, and clears nothing, when it is repeated after some ranges have opened',
+    FULL_SCALE_ONLY,
+    async () => {
+      const source = new World();
+      const [other, backup] = await source.run(async () => {
+        const first = await createBackup(source.backups);
+        await createUsers(source.client, 10);
+        return [first.id, (await createBackup(source.backups)).id];
+      });
+      const target = new World(2, source.objects);
+      await target.run(async () => {
+        const { client } = target;
+        let ends = 0;
+        const isEnd = (value: Uint8Array | undefined) => readRestoreRequest(value!).step === 'end';
+        await interrupt(
+          target,
+          backup,
+          ({ kind, value }) => kind === OpKind.restoreStep && isEnd(value) && ++ends === 2,
+        );
+        await client.keyspace('default').set('a', 'acknowledged');
+        await expect(client.indexes.delete('users', 'by-mail')).rejects.toThrow('is being restored');
+        await expect(restoreBackup(target.backups, { backup: other })).rejects.toThrow(
+          'has written all rows',
+        );
+        await restoreBackup(target.backups, { backup });
+        expect(await target.values('default')).toEqual({ a: 'acknowledged' });
+        await client.keyspace('users').set('new', { mail: 'new@x' });
+        await expect(client.keyspace('users').set('x', { mail: '1@x' })).rejects.toThrow('HF_NOT_UNIQUE');
+      });
+    },
+  );
 
-  it('brings the schedules back, and keyspaces whose ids a drill has used there', async () => {
-    const source = new World();
-    const { id: backup } = await source.run(async () => {
-      await source.client.jobSchedules.put('nightly', YEARLY, { id: 'root', tenant: 'root' });
-      await createUsers(source.client, 1);
-      return createBackup(source.backups);
-    });
-    const target = new World(2, source.objects);
-    await target.run(async () => {
-      await verifyBackup(target.backups, { backup, depth: 'restored' });
-      await restoreBackup(target.backups, { backup });
-      expect(await target.client.jobSchedules.get('nightly')).toMatchObject(YEARLY);
-      await target.client.keyspace('users').set('u1', { mail: 'new@x' });
-      expect(await target.values('users')).toEqual({ u0: { mail: '0@x' }, u1: { mail: 'new@x' } });
-    });
-  });
+  it(
+    'brings the schedules back, and keyspaces whose ids a drill has used there',
+    FULL_SCALE_ONLY,
+    async () => {
+      const source = new World();
+      const { id: backup } = await source.run(async () => {
+        await source.client.jobSchedules.put('nightly', YEARLY, { id: 'root', tenant: 'root' });
+        await createUsers(source.client, 1);
+        return createBackup(source.backups);
+      });
+      const target = new World(2, source.objects);
+      await target.run(async () => {
+        await verifyBackup(target.backups, { backup, depth: 'restored' });
+        await restoreBackup(target.backups, { backup });
+        expect(await target.client.jobSchedules.get('nightly')).toMatchObject(YEARLY);
+        await target.client.keyspace('users').set('u1', { mail: 'new@x' });
+        expect(await target.values('users')).toEqual({ u0: { mail: '0@x' }, u1: { mail: 'new@x' } });
+      });
+    },
+  );
 });
 
 describe('a complete restore with a leaderless keyspace', () => {
@@ -474,7 +488,7 @@ describe('a complete restore with a leaderless keyspace', () => {
     });
   });
 
-  it('fails when another one has ended after its last row', async () => {
+  it('fails when another one has ended after its last row', FULL_SCALE_ONLY, async () => {
     const { target, backup } = await createTarget();
     await target.run(async () => {
       const onCheckpoint = async () => void (await restoreBackup(target.backups, { backup }));
@@ -542,7 +556,7 @@ describe('a restore that is resumed after it has taken effect', () => {
     });
   });
 
-  it('does not roll back a keyspace that another restore has replaced', async () => {
+  it('does not roll back a keyspace that another restore has replaced', FULL_SCALE_ONLY, async () => {
     const world = new World();
     await world.run(async () => {
       await world.client.keyspaces.create('users');
@@ -557,24 +571,28 @@ describe('a restore that is resumed after it has taken effect', () => {
   });
 });
 
-it('a restore whose staging keyspace is gone says that it starts again, and counts each row once', async () => {
-  const world = new World();
-  await world.run(async () => {
-    await world.client.keyspace('default').set('k', 1);
-    await createBackup(world.backups);
-    const part = { keyspace: 'default', to: 'copy' };
-    let checkpoint: Json | undefined;
-    const onCheckpoint = (saved: Json): never => {
-      checkpoint = saved;
-      throw new Error('interrupted');
-    };
-    await expect(restoreBackup(world.backups, { part, onCheckpoint })).rejects.toThrow('interrupted');
-    const warnings: string[] = [];
-    const onWarning = (warning: string): void => void warnings.push(warning);
-    expect(await restoreBackup(world.backups, { part, checkpoint, onWarning })).toMatchObject({ rows: 1 });
-    expect(warnings).toEqual([expect.stringContaining('starts again')]);
-  });
-});
+it(
+  'a restore whose staging keyspace is gone says that it starts again, and counts each row once',
+  FULL_SCALE_ONLY,
+  async () => {
+    const world = new World();
+    await world.run(async () => {
+      await world.client.keyspace('default').set('k', 1);
+      await createBackup(world.backups);
+      const part = { keyspace: 'default', to: 'copy' };
+      let checkpoint: Json | undefined;
+      const onCheckpoint = (saved: Json): never => {
+        checkpoint = saved;
+        throw new Error('interrupted');
+      };
+      await expect(restoreBackup(world.backups, { part, onCheckpoint })).rejects.toThrow('interrupted');
+      const warnings: string[] = [];
+      const onWarning = (warning: string): void => void warnings.push(warning);
+      expect(await restoreBackup(world.backups, { part, checkpoint, onWarning })).toMatchObject({ rows: 1 });
+      expect(warnings).toEqual([expect.stringContaining('starts again')]);
+    });
+  },
+);
 
 describe('overwriting a keyspace', () => {
   it('row by row has an unknown outcome when a later row is refused', async () => {
@@ -721,7 +739,7 @@ describe('overwriting a keyspace', () => {
     },
   );
 
-  it('is completed by another client when its process dies during the switch', async () => {
+  it('is completed by another client when its process dies during the switch', FULL_SCALE_ONLY, async () => {
     const world = new World();
     await world.run(async () => {
       const { client } = world;
@@ -863,40 +881,44 @@ describe('a backup', () => {
     });
   });
 
-  it('succeeds, with the records of idempotency keys, although ranges are merged under every attempt', async () => {
-    const source = new World();
-    const keys = ['a', 'd', 'm', 't'];
-    const { backup, firsts } = await source.run(async () => {
-      const other = source.connect(2);
-      const rows = other.keyspace('default');
-      const written = await Promise.all(keys.map((key) => rows.increment(key, 1, { idempotencyKey: key })));
-      const attempts = new Set<string>();
-      const { id } = await createBackup(source.backups, {
-        async onCheckpoint(checkpoint) {
-          const attempt = (checkpoint as { readonly backup: { readonly id: string } }).backup.id;
-          if (attempts.has(attempt)) return;
-          attempts.add(attempt);
-          await rows.increment('t', 1, { idempotencyKey: 'after the backup' });
-          // The records of the last range move twice.
-          for (const border of ['s', 'k']) await other.cluster.merge('default', border);
-        },
-      });
-      expect(attempts.size).toBe(1);
-      return { backup: id, firsts: written };
-    });
-    const target = new World(2, source.objects);
-    await target.run(async () => {
-      await restoreBackup(target.backups, { backup });
-      const rows = target.client.keyspace('default');
-      for (const [i, key] of keys.entries()) {
-        expect(await rows.increment(key, 1, { idempotencyKey: key })).toMatchObject({
-          replayed: true,
-          revision: firsts[i].revision,
+  it(
+    'succeeds, with the records of idempotency keys, although ranges are merged under every attempt',
+    FULL_SCALE_ONLY,
+    async () => {
+      const source = new World();
+      const keys = ['a', 'd', 'm', 't'];
+      const { backup, firsts } = await source.run(async () => {
+        const other = source.connect(2);
+        const rows = other.keyspace('default');
+        const written = await Promise.all(keys.map((key) => rows.increment(key, 1, { idempotencyKey: key })));
+        const attempts = new Set<string>();
+        const { id } = await createBackup(source.backups, {
+          async onCheckpoint(checkpoint) {
+            const attempt = (checkpoint as { readonly backup: { readonly id: string } }).backup.id;
+            if (attempts.has(attempt)) return;
+            attempts.add(attempt);
+            await rows.increment('t', 1, { idempotencyKey: 'after the backup' });
+            // The records of the last range move twice.
+            for (const border of ['s', 'k']) await other.cluster.merge('default', border);
+          },
         });
-      }
-      expect(await rows.increment('t', 1, { idempotencyKey: 'after the backup' })).toMatchObject({
-        replayed: false,
+        expect(attempts.size).toBe(1);
+        return { backup: id, firsts: written };
       });
-    });
-  });
+      const target = new World(2, source.objects);
+      await target.run(async () => {
+        await restoreBackup(target.backups, { backup });
+        const rows = target.client.keyspace('default');
+        for (const [i, key] of keys.entries()) {
+          expect(await rows.increment(key, 1, { idempotencyKey: key })).toMatchObject({
+            replayed: true,
+            revision: firsts[i].revision,
+          });
+        }
+        expect(await rows.increment('t', 1, { idempotencyKey: 'after the backup' })).toMatchObject({
+          replayed: false,
+        });
+      });
+    },
+  );
 });

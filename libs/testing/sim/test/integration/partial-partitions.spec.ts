@@ -96,7 +96,7 @@ describe('a client that is cut from a leader', () => {
     expect(lost).toEqual([]);
   });
 
-  it('carries large values, and takes another relay when the first one dies', async () => {
+  it('carries large values, and takes another relay when the first one dies', FULL_SCALE_ONLY, async () => {
     const world = new World();
     isolate(world, (await world.prepare()).machine.host, world.clientHosts);
     const texts = world.client.keyspace<string>('default');
@@ -175,17 +175,21 @@ describe('a transaction over several ranges', () => {
   );
 });
 
-it('a client learns of a split although the source of its map has a stalled disk', async () => {
-  const world = new World({ getRunnableMs: () => 0 });
-  await world.prepare();
-  await world.settle(world.client.cluster.status());
-  world.findLeader(rangeId(1))!.machine.faults.stalledSyncs = true;
-  await world.settle(world.numbers.set('n', 1, { idempotencyKey: 'one' }));
-  await world.pass(10_000);
-  await world.settle(world.connect(1).cluster.split('default', 'm'));
-  await world.settle(world.numbers.set('n', 2));
-  expect(await world.read()).toBe(2);
-});
+it(
+  'a client learns of a split although the source of its map has a stalled disk',
+  FULL_SCALE_ONLY,
+  async () => {
+    const world = new World({ getRunnableMs: () => 0 });
+    await world.prepare();
+    await world.settle(world.client.cluster.status());
+    world.findLeader(rangeId(1))!.machine.faults.stalledSyncs = true;
+    await world.settle(world.numbers.set('n', 1, { idempotencyKey: 'one' }));
+    await world.pass(10_000);
+    await world.settle(world.connect(1).cluster.split('default', 'm'));
+    await world.settle(world.numbers.set('n', 2));
+    expect(await world.read()).toBe(2);
+  },
+);
 
 describe('a relay', () => {
   const RELAYED = { wantsRelay: true, toNodeId: nodeId(2) };
@@ -215,7 +219,7 @@ describe('a relay', () => {
     ).toBe('HF_WRONG_NODE');
   });
 
-  it('is refused while a node has 256', async () => {
+  it('is refused while a node has 256', FULL_SCALE_ONLY, async () => {
     const world = new World();
     await world.prepare();
     const { network } = world.addClientMachine(1);

@@ -22,3 +22,7 @@ it('accepts variables of other programs, and what Kubernetes adds for a service 
   const ofOthers = { HOLDFAST_URL: 'http://x', HOLDFAST_TOKEN_FILE: 'key', HOLDFAST_NODE_3_HTTP_PORT: '1' };
   expect(unknownVariables({ ...ofService, ...ofOthers, HOME: '/root' })).toEqual([]);
 });
+
+it('accepts the settings of a test suite that has started the server', () => {
+  expect(unknownVariables({ HOLDFAST_TEST_PROPERTY_SEED: '7', HOLDFAST_TEST_SCALE: '1' })).toEqual([]);
+});

@@ -13,7 +13,7 @@ const KNOWN = `
   LOG_ARCHIVE LOG_ARCHIVE_BYTES_MAX LOG_FILE LOG_FILE_BYTES_MAX LOG_FILE_HOURS_MAX SLOW_REQUEST_MS
   AUTH_WITHOUT_MAJORITY BLOCK_CACHE ENCRYPTION_KEY ENCRYPTION_KEY_COMMAND
   ALLOW_INSECURE CA CLIENT_CERT CLIENT_KEY HTTPS_CERT HTTPS_CLIENT_CA HTTPS_CLIENT_GRANTS HTTPS_KEY
-  TEST_BACKUP_SEEDS TEST_POSTGRES TLS_CA TLS_CERT TLS_KEY TOKEN URL ZONE
+  TLS_CA TLS_CERT TLS_KEY TOKEN URL ZONE
 `
   .trim()
   .split(/\s+/)
@@ -21,6 +21,8 @@ const KNOWN = `
 const NAMES: ReadonlySet<string> = new Set(KNOWN.flatMap((name) => [name, `${name}_FILE`]));
 /** `HOLDFAST_NODE_1_PORT` of `npm start`. */
 const NUMBERED = /^HOLDFAST_NODE_\d+(_HTTP)?_PORT$/;
+/** Settings of test suites, which the servers that they start inherit. */
+const OF_TESTS = /^HOLDFAST_TEST_/;
 /** Variables that Kubernetes adds for services with names that begin with `holdfast`. */
 const OF_SERVICE = /_SERVICE_(HOST|PORT(_\w+)?)$|_PORT_\d+_(TCP|UDP|SCTP)(_(PROTO|PORT|ADDR))?$/;
 const SERVICE_URL = /^(tcp|udp|sctp):\/\//;
@@ -41,6 +43,6 @@ export function unknownVariables(
 }
 
 function isKnown(name: string, value: string): boolean {
-  if (NAMES.has(name) || NUMBERED.test(name) || OF_SERVICE.test(name)) return true;
+  if (NAMES.has(name) || [NUMBERED, OF_TESTS, OF_SERVICE].some((form) => form.test(name))) return true;
   return name.endsWith('_PORT') && SERVICE_URL.test(value);
 }

@@ -22,11 +22,13 @@ export interface ReadSpan extends KeyInterval {
  * rows have matched then, too, so they are the same ones. This needs no old versions (ADR 0129).
  *
  * ```
- * u32 count | u32 reads | end key | filter | span | span | …
+ * u32 keyspace | u32 count | u32 reads | end key | filter | span | span | …
  * span: u32 index + 1, or 0 for rows | start | end              each byte string follows its length, a u32
  * ```
  */
 export interface SeenMatches {
+  /** The id of the keyspace that was read. The check fails in any other one, because a restore can give its name to older rows. */
+  readonly keyspace: number;
   /** A row counts once for each of its entries in the spans. */
   readonly count: number;
   /** The work of counting them, in the unit of {@link TRANSACTION_READS_MAX}. */
@@ -38,7 +40,14 @@ export interface SeenMatches {
   readonly spans: readonly ReadSpan[];
 }
 
-export function encodeSeenMatches({ count, reads, endKey, filter, spans }: SeenMatches): Uint8Array {
+export function encodeSeenMatches({
+  keyspace,
+  count,
+  reads,
+  endKey,
+  filter,
+  spans,
+}: SeenMatches): Uint8Array {
   const number = (value: number): Uint8Array => {
     const bytes = new Uint8Array(4);
     storeU32(bytes, 0, value);
@@ -46,6 +55,7 @@ export function encodeSeenMatches({ count, reads, endKey, filter, spans }: SeenM
   };
   const sized = (bytes: Uint8Array): Uint8Array[] => [number(bytes.length), bytes];
   return concatBytes([
+    number(keyspace),
     number(count),
     number(reads),
     ...sized(endKey),
@@ -64,12 +74,12 @@ export function readSeenMatches(bytes: Uint8Array): SeenMatches {
   };
   const number = (): number => loadU32(bytes, take(4));
   const sized = (): Uint8Array => bytes.subarray(take(number()), at);
-  const [count, reads, endKey, filter] = [number(), number(), sized(), sized()];
+  const [keyspace, count, reads, endKey, filter] = [number(), number(), number(), sized(), sized()];
   if (endKey.length > KEY_BYTES_MAX + 1) throw new ProtocolError('malformed', 'the end of a check');
   const spans: ReadSpan[] = [];
   while (at < bytes.length) {
     const index = number();
     spans.push({ index: index === 0 ? undefined : index - 1, start: sized(), end: sized() });
   }
-  return { count, reads, endKey, filter, spans };
+  return { keyspace, count, reads, endKey, filter, spans };
 }

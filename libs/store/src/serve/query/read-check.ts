@@ -52,7 +52,7 @@ export async function buildReadChecks(
       );
     readsMax -= counted.reads;
     const { start: key, end: endKey } = part.interval;
-    checks.push({ key, value: encodeSeenMatches({ ...part, ...counted, endKey }) });
+    checks.push({ key, value: encodeSeenMatches({ ...part, ...counted, keyspace, endKey }) });
   }
   return checks;
 }

@@ -289,6 +289,7 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
     readCheck('t = u', 4, { index: 1 }),
     ...createIndex(1, ['+t::timestamptz']),
     readCheck('t = u', 4, { index: 1 }),
+    readCheck('t = u', 4, { keyspace: 99 }),
   ],
   'merge patches': [
     put(DOCUMENTS),

@@ -170,9 +170,9 @@ function computeGuard(change: Change, key: string, bytes: Uint8Array): Uint8Arra
 export function readCheck(
   text: string,
   count: number,
-  options: { revision?: number; index?: number; firstKey?: string; reads?: number } = {},
+  options: { revision?: number; index?: number; firstKey?: string; reads?: number; keyspace?: number } = {},
 ): Command {
-  const { revision = 100, index, firstKey, reads = 10 } = options;
+  const { revision = 100, index, firstKey, reads = 10, keyspace = KEYSPACE } = options;
   return [
     `${count} rows have ${text} ${JSON.stringify(options)}`,
     (command) => {
@@ -184,7 +184,7 @@ export function readCheck(
         utf8(firstKey ?? ''),
         ConditionKind.sameMatches,
         revision,
-        encodeSeenMatches({ count, reads, endKey: EMPTY_BYTES, filter, spans }),
+        encodeSeenMatches({ keyspace, count, reads, endKey: EMPTY_BYTES, filter, spans }),
       );
       command.increment(KEYSPACE + 1, utf8('commits'), 1);
     },

@@ -47,6 +47,7 @@ async function findSameMatches(state: ComparedState, checks: readonly Step[]): P
   const counter = new MatchCounter({ ...state, indexes: descriptor?.indexes ?? [] }, all);
   const same = new Set<Step>();
   for (const seen of all) {
+    if (seen.keyspace !== decodeKeyspaceId(seen.check.key)) continue;
     const limits = { revisionMax: seen.check.conditionRevision, readsMax: 2 * seen.reads + SPARE_READS };
     if ((await counter.count(seen, limits))?.count === seen.count) same.add(seen.check);
   }

@@ -1,0 +1,69 @@
+import { createBackup, DirectoryStore, restoreBackup } from '@holdfast/backup';
+import type { Keyspace, Transaction } from '@holdfast/client';
+import { sleep } from '@holdfast/io';
+import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
+import { SimDisk } from '@holdfast/sim';
+import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
+import { expect, it } from 'vitest';
+
+interface Row {
+  readonly id: number;
+  readonly state: string;
+}
+
+type Read = (tx: Transaction, rows: Keyspace<Row>) => Promise<Row | undefined>;
+
+const select =
+  (text: string): Read =>
+  async (tx) =>
+    (await tx.query<Row>(text))[0];
+
+// The restored rows are written before the switch, so they are older than the snapshots of the last transactions before it.
+it.each<[string, Read]>([
+  ['a get', async (tx, rows) => (await tx.in(rows).get('k'))?.value],
+  ['a scan', async (tx, rows) => (await Array.fromAsync(tx.in(rows).scan()))[0].value],
+  ['a query by key', select("SELECT state FROM t WHERE _key = 'k'")],
+  ['a query by index', select('SELECT state FROM t WHERE id = 1')],
+  ['an aggregate', select('SELECT MAX(state) AS state FROM t')],
+  ['an update', select("UPDATE t SET id = 1 WHERE _key = 'k' RETURNING state")],
+])(
+  'a transaction does not commit after a rollback has replaced what %s has read',
+  FULL_SCALE_ONLY,
+  async (_, read) => {
+    const world = new BackupCluster(1, new DirectoryStore(new SimDisk({ seed: 1 }), '/backups'));
+    const { client, backups } = world;
+    const [rows, copies] = [client.keyspace<Row>('t'), client.keyspace<string>('default')];
+    const run = async (): Promise<void> => {
+      await client.ready();
+      await client.keyspaces.create('t');
+      await client.query('CREATE INDEX id ON t (id)');
+      await rows.set('k', { id: 1, state: 'restored' });
+      await createBackup(backups);
+      await rows.set('k', { id: 1, state: 'discarded' });
+
+      const progress = { isRestored: false };
+      const restore = restoreBackup(backups, { part: { keyspace: 't' }, rollback: true }).finally(
+        () => (progress.isRestored = true),
+      );
+      const seen = new Set<unknown>();
+      const transactions: Promise<unknown>[] = [];
+      for (let i = 0; !progress.isRestored; i++) {
+        const copy = client.transaction(async (tx) => {
+          const { state } = (await read(tx, rows))!;
+          seen.add(state);
+          tx.in(copies).set(`copy/${i}`, state);
+          await restore;
+        });
+        // Requests can fail during the switch.
+        transactions.push(Promise.allSettled([copy]));
+        await sleep(backups.clock, 10);
+      }
+      await Promise.all([restore, ...transactions]);
+      expect(seen).toContain('discarded');
+      expect(new Set(await Array.fromAsync(copies.scan(), ({ value }) => value))).toEqual(
+        new Set(['restored']),
+      );
+    };
+    await world.settle(run(), 600_000);
+  },
+);

@@ -1,9 +1,10 @@
 import { createBackup, DirectoryStore, restoreBackup } from '@holdfast/backup';
 import type { Keyspace, Transaction } from '@holdfast/client';
-import { sleep } from '@holdfast/io';
+import { keyspaceId, sleep, utf8 } from '@holdfast/io';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { SimDisk } from '@holdfast/sim';
 import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
+import { OpKind } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 
 interface Row {
@@ -63,6 +64,59 @@ it.each<[string, Read]>([
       expect(new Set(await Array.fromAsync(copies.scan(), ({ value }) => value))).toEqual(
         new Set(['restored']),
       );
+    };
+    await world.settle(run(), 600_000);
+  },
+);
+
+// A condition on such a revision would hold for a value that its client has never seen.
+it(
+  'a restored row gets no revision that another leader gives to the row that it replaces',
+  FULL_SCALE_ONLY,
+  async () => {
+    const world = new BackupCluster(1, new DirectoryStore(new SimDisk({ seed: 1 }), '/backups'));
+    const { client, backups } = world;
+    const writer = world.connect(2);
+    const rows = client.keyspace('t');
+    const findLeader = async (key: string) => {
+      const { revision } = await rows.set(key, 0);
+      return world.servers
+        .flatMap(({ node }) => [...node!.ranges.values()])
+        .find(({ isLeader, applier }) => isLeader && applier.writtenRevision === revision)!;
+    };
+    const run = async (): Promise<void> => {
+      await Promise.all([client.ready(), writer.ready()]);
+      await client.keyspaces.create('t');
+      await rows.set('k', 0);
+      await createBackup(backups);
+      for (let round = 0; round < 6; round++) {
+        // The staging keyspace begins in the last range.
+        await client.cluster.split('t', 'x');
+        const [own, last] = [await findLeader('k'), await findLeader('z')];
+        own.raft.transferLeadership(world.servers.find(({ id }) => id !== last.raft.id)!.id);
+        expect((await findLeader('k')).raft.id).not.toBe(last.raft.id);
+
+        const keyspace = keyspaceId((await client.keyspaces.describe('t'))!.id);
+        const put = { kind: OpKind.put, keyspace, key: utf8('k'), value: utf8('1') };
+        const progress = { isRestored: false };
+        const restore = restoreBackup(backups, { part: { keyspace: 't' }, rollback: true }).finally(
+          () => (progress.isRestored = true),
+        );
+        const writes: Promise<number[]>[] = [];
+        while (!progress.isRestored) {
+          writes.push(
+            writer.execute(put).then(
+              ({ revision }) => [revision],
+              () => [],
+            ),
+          );
+          await sleep(backups.clock, 0.5);
+        }
+        await restore;
+        const replaced = (await Promise.all(writes)).flat();
+        expect(replaced.length).toBeGreaterThan(0);
+        expect(replaced, `round ${round}`).not.toContain((await rows.get('k'))!.revision);
+      }
     };
     await world.settle(run(), 600_000);
   },

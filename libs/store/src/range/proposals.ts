@@ -186,7 +186,11 @@ export class Proposals {
    * Proposes everything that was collected in this turn, one entry per command.
    * @param timeMs see {@link CommandBuilder.finish}
    */
-  submit(stamp: (ops: number) => number, propose: (command: Uint8Array) => ProposeResult, timeMs = 0): void {
+  submit(
+    stamp: (ops: number, restoresRows: boolean) => number,
+    propose: (command: Uint8Array) => ProposeResult,
+    timeMs = 0,
+  ): void {
     const commands = this.#open.splice(0);
     this.#openOps = 0;
     for (const { builder, waiters, requestOps } of commands) {
@@ -196,7 +200,7 @@ export class Proposals {
         new Proposal(0, waiters, requestOps).fail('unwanted');
         continue;
       }
-      const result = propose(builder.finish(stamp(waiters.length), timeMs));
+      const result = propose(builder.finish(stamp(waiters.length, builder.restoresRows), timeMs));
       this.#builders.giveBack(builder);
       if (result.accepted) {
         const rivals = this.#inLog.get(result.index) ?? [];

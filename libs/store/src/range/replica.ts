@@ -316,7 +316,7 @@ export class Replica {
       out.wake(this);
     } else if (due) {
       proposals.submit(
-        (ops) => this.#clock.stamp(ops),
+        (ops, restoresRows) => this.#clock.stamp(ops, restoresRows),
         (command) => this.#propose(command),
         this.#clock.time.nowMs(),
       );

@@ -10,7 +10,7 @@ describe('HybridClock', () => {
     const step = fc.record({
       wallMs: fc.integer({ min: REVISION_EPOCH_MS - 1e6, max: REVISION_EPOCH_MS + 1e12 }),
       observed: fc.integer({ min: 0, max: 2 ** 51 }),
-      count: fc.integer({ min: 1, max: 4096 }),
+      count: fc.integer({ min: 1, max: 4094 }),
     });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 50 }), (steps) => {
@@ -36,6 +36,23 @@ describe('HybridClock', () => {
     const clock = clockAt(() => now);
     expect(clock.stamp(1)).toBe(revisionOfWallMs(now));
     expect(wallMsOfRevision(clock.stamp(1))).toBe(now);
+  });
+
+  it('gives restored rows a revision that the writes of another node skip', () => {
+    const count = fc.oneof(fc.constantFrom(1, 2, 4093, 4094), fc.integer({ min: 1, max: 4094 }));
+    fc.assert(
+      fc.property(fc.array(count), (counts) => {
+        const [restoring, writing] = [clockAt(() => 0), clockAt(() => 0)];
+        const restored = Array.from({ length: counts.length + 1 }, () => restoring.stamp(2, true)).flatMap(
+          (first) => [first, first + 1],
+        );
+        expect(new Set(restored).size).toBe(restored.length);
+        for (const ops of counts) {
+          const first = writing.stamp(ops);
+          expect(restored.filter((revision) => first <= revision && revision < first + ops)).toEqual([]);
+        }
+      }),
+    );
   });
 
   it('refuses a mark that is no 53-bit integer', () => {

@@ -1,5 +1,8 @@
 import { assert, type Revision } from '@holdfast/io';
-import { revisionOfWallMs } from '@holdfast/wire';
+import { revisionOfWallMs, REVISIONS_PER_MS } from '@holdfast/wire';
+
+/** The last revisions of each millisecond are those of a command with restored rows and their idempotency key. */
+const RESTORED_REVISIONS = 2;
 
 /** The time of a node, in milliseconds since 1970: see `NodeTime`. */
 export interface TimeSource {
@@ -43,11 +46,22 @@ export class HybridClock {
     return this.#last as Revision;
   }
 
-  /** Reserves `count` consecutive revisions and returns the first. */
-  stamp(count: number): Revision {
-    const first = Math.max(revisionOfWallMs(this.time.nowMs()), this.#last + 1);
-    this.#last = first + count - 1;
-    assert(this.#last <= Number.MAX_SAFE_INTEGER, 'a revision has 53 bits');
+  /**
+   * Reserves `count` consecutive revisions and returns the first.
+   *
+   * @param restoresRows such commands have revisions that no others get. A restore fills its staging keyspace while other leaders still
+   * write to the one that it replaces, and two values of a key must not have the same revision (ADR 0004)
+   */
+  stamp(count: number, restoresRows = false): Revision {
+    const boundary = REVISIONS_PER_MS - RESTORED_REVISIONS;
+    const start = restoresRows ? boundary : 0;
+    const end = restoresRows ? REVISIONS_PER_MS : boundary;
+    assert(start + count <= end, 'the revisions of a command fit into one millisecond');
+    const next = Math.max(revisionOfWallMs(this.time.nowMs()), this.#last + 1);
+    const physical = Math.floor(next / REVISIONS_PER_MS) * REVISIONS_PER_MS;
+    const logical = Math.max(next - physical, start);
+    const first = physical + (logical + count <= end ? logical : REVISIONS_PER_MS + start);
+    this.observe(first + count - 1);
     return first as Revision;
   }
 }

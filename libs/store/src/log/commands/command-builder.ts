@@ -36,9 +36,15 @@ export class CommandBuilder {
   #ops = 0;
   #version: CommandVersion = COMMAND_VERSION_MAX;
   #generation = 0;
+  #restoresRows = false;
 
   get ops(): number {
     return this.#ops;
+  }
+
+  /** Whether the command has rows of a backup, which share it only with their idempotency key. */
+  get restoresRows(): boolean {
+    return this.#restoresRows;
   }
 
   /** Size of its buffer in bytes. */
@@ -54,6 +60,7 @@ export class CommandBuilder {
     assert(this.#ops === 0, 'a command has one version');
     this.#version = version;
     this.#generation = generation;
+    this.#restoresRows = false;
     return this;
   }
 
@@ -244,6 +251,7 @@ export class CommandBuilder {
     conditionRevision = 0,
     returnExisted = false,
   ): void {
+    this.#restoresRows = kind === MutationKind.restoreRows;
     const { length } = content;
     const at = this.#open(kind, keyspace, userKey, length, condition, conditionRevision, returnExisted);
     this.#bytes.set(content, at);

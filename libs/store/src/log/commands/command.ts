@@ -67,8 +67,8 @@ export const GOES_ON_BIT = 2 ** 31;
 export const MOMENT_BYTES = 8;
 export const PATCH_HEAD_BYTES = 5;
 
-/** Most mutations in one command. */
-export const COMMAND_OPS_MAX = 4096;
+/** Most mutations in one command: the revisions of a millisecond, without the two for restored rows. */
+export const COMMAND_OPS_MAX = 4094;
 /** A larger command accepts no further ops. One op of the largest size still fits after this. Bytes. */
 export const COMMAND_BYTES_TARGET = 1024 * 1024;
 

@@ -195,7 +195,7 @@ it.each([
 );
 
 it(
-  'reports a rollback to the middle of a statement',
+  'reports a rollback to the middle of a statement, and continues at the restored checkpoint',
   FULL_SCALE_ONLY,
   World.test(async (world) => {
     const rows = world.client.keyspace('a');
@@ -209,6 +209,10 @@ it(
     await world.backUp();
     await world.migrate();
     expect(await world.restore('a')).toBe(UNDECIDED);
+    await world.restore('history');
+    await expect(world.migrate()).rejects.toThrow('--if-replaced continue');
+    await world.migrate({}, { reapply: [2], ifReplaced: 'continue' });
+    expect(await world.client.query('SELECT DISTINCT n FROM a')).toEqual([{ n: 1 }]);
   }),
 );
 
@@ -392,10 +396,10 @@ it.each([
     })(),
 );
 
-it(
-  'lists what was inconsistent in the backup after a restore of the whole cluster',
+it.each(['inconsistent', 'partial'])(
+  'lists what was %s in the backup after a restore of the whole cluster',
   FULL_SCALE_ONLY,
-  async () => {
+  async (state) => {
     const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
     const original = new World(1, objects);
     const added = { '2.sql': increment('a') + increment('b') };
@@ -405,6 +409,8 @@ it(
       await original.backUp();
       await original.migrate(added);
       await original.restore('a');
+      if (state === 'partial') await original.migrate({}, { reapply: [2], to: 1 });
+      expect(await original.states()).toBe(`applied,${state}`);
       return original.backUp();
     };
     const backup = await original.settle(prepare(), 3_600_000);

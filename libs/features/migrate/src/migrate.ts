@@ -87,8 +87,8 @@ export async function migrate(
   };
   const unlocked = await readRecords(client, keyspace);
   try {
-    const { marked, runs } = plan(unlocked);
-    if (marked.length + runs.length === 0) return 0;
+    const { writes, runs } = plan(unlocked);
+    if (writes.length + runs.length === 0) return 0;
   } catch (error) {
     // While another run is at work, the records and the keyspaces are read at different stages, and can seem to disagree.
     if (!hasCode(error, 'HF_CONFLICT') || unlocked.assessments.length === 0) throw error;

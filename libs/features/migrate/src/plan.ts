@@ -128,7 +128,8 @@ export function planRun(
     // A file without a record would look as if it had been inserted before a later one that this plan records.
     if (records.has(version) || version <= lastNamed) records.set(version, record);
   }
-  if (runs.length + marked.length === 0) return { writes: [], marked, runs };
+  const hasDecision = marked.length > 0 || open.some(({ version }) => reapply.includes(version));
+  if (runs.length === 0 && !hasDecision) return { writes: [], marked, runs };
 
   for (const { record, impact, isUndone, obstacles } of history.assessments) {
     if (versions.has(record.version) || impact === 'intact') continue;
@@ -169,28 +170,30 @@ function decide(
     throw conflictError(
       `${file}: a restore has affected this migration, and it cannot be repeated, because these keyspaces are gone or have later changes: ${found.obstacles.join(', ')}. Bring them to the moment of that restore too, or repair the data yourself and record the file as applied with ${markOption}`,
     );
+  const canContinue =
+    found?.impact === 'mixed' &&
+    found.revived.length === 0 &&
+    !found.touched.some((i) => isComplete(found.record.statements[i]));
+  const continues = canContinue && ifReplaced !== undefined;
+  if (continues) checkFiles([migration], [found.record], acceptsEdit);
+  const decided = continues ? { ...found.record, accepted: restoredAt } : rewound;
   const doubtful = findDoubtfulStep(migration, rewound, history);
   if (doubtful !== undefined) {
-    if (reapply.includes(version)) return { ...rewound, accepted: restoredAt, settled: restoredAt };
+    if (reapply.includes(version)) return { ...decided, accepted: restoredAt, settled: restoredAt };
+    const resumption = canContinue ? ' (with --if-replaced continue, from its checkpoint)' : '';
     throw conflictError(
-      `${file}: after a restore, the records do not show whether ${doubtful.action.keyspace} has this migration already. Run it with ${reapplyOption}, or record it as applied with ${markOption}`,
+      `${file}: after a restore, the records do not show whether ${doubtful.action.keyspace} has this migration already. Run it with ${reapplyOption}${resumption}, or record it as applied with ${markOption}`,
     );
   }
-  if (found === undefined || found.impact === 'intact') return rewound;
-  if (reapply.includes(version)) return { ...rewound, settled: restoredAt };
-  if (found.impact === 'undone') return rewound;
+  if (found === undefined || found.impact === 'intact') return decided;
+  if (reapply.includes(version)) return { ...decided, settled: restoredAt };
+  if (found.impact === 'undone' || continues) return decided;
 
   const { record, impact, touched, revived } = found;
   const affected = [
     ...touched.map((position) => ({ ...record.statements[position]!, position })),
     ...revived,
   ];
-  const canContinue =
-    impact === 'mixed' && revived.length === 0 && !touched.some((i) => isComplete(record.statements[i]));
-  if (canContinue && ifReplaced !== undefined) {
-    checkFiles([migration], [record], acceptsEdit);
-    return { ...record, accepted: restoredAt };
-  }
   const places = new Set(affected.map(({ position, keyspace }) => `${position + 1} (${keyspace})`));
   const problem =
     impact === 'split'

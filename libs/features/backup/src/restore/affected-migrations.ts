@@ -7,15 +7,21 @@ import { type Attention, formatCommand } from './attention.ts';
 
 const KEYSPACES_AT_ONCE = 32;
 
+/** The keyspace that was restored, and the records that it had before. */
+interface RestoredKeyspace {
+  readonly name: string;
+  readonly records: readonly RecordState[];
+}
+
 /**
- * The migrations that restores have undone, completely or in part. Any strong keyspace can have records of migrations, so this costs one
+ * The migrations that restores have undone, completely or in part, and those that a restored cluster has yet to complete. Any strong keyspace can have records of migrations, so this costs one
  * short scan of each.
  *
- * @param restored the keyspace that was restored, and the records that it had before; undefined for the whole cluster
+ * @param restored undefined for the whole cluster
  */
 export async function listAffectedMigrations(
   world: BackupWorld,
-  restored: { readonly name: string; readonly records: readonly RecordState[] } | undefined,
+  restored: RestoredKeyspace | undefined,
   signal: AbortSignalLike | undefined,
 ): Promise<readonly Attention[]> {
   const all = await retrying(world, signal, (options) => world.client.keyspaces.list(options));
@@ -23,25 +29,21 @@ export async function listAffectedMigrations(
     .filter(({ replication, staging }) => replication === 'raft' && staging === undefined)
     .map(({ name }) => name);
   const lastRestore = findLastRestore(all);
-  if (restored === undefined && lastRestore === 0) return [];
   const found = new Map<string, readonly Attention[]>();
   await each(names, KEYSPACES_AT_ONCE, async (name) => {
     const records = await retrying(world, signal, () => inspectRecords(world.client, name));
-    found.set(
-      name,
-      toAttention(name, records, name === restored?.name ? restored.records : undefined, lastRestore),
-    );
+    found.set(name, toAttention(name, records, restored, lastRestore));
   });
   return names.flatMap((name) => found.get(name) ?? []);
 }
 
-/** @param before the records before the restore, if this is the restored keyspace */
 function toAttention(
   keyspace: string,
   records: readonly RecordState[],
-  before: readonly RecordState[] | undefined,
+  restored: RestoredKeyspace | undefined,
   lastRestore: number,
 ): readonly Attention[] {
+  const before = keyspace === restored?.name ? restored.records : undefined;
   const isApplied = ({ impact, isComplete }: RecordState): boolean => impact === 'intact' && isComplete;
   const isElsewhere = (name: string): boolean => name !== keyspace;
   const isCurrent = (version: number): boolean =>
@@ -53,10 +55,15 @@ function toAttention(
   const affected = records.filter(({ impact, version }) => impact !== 'intact' && !known.has(version));
   const isBehind =
     before !== undefined && [...before, ...records].some(({ keyspaces }) => keyspaces.some(isElsewhere));
-  if (affected.length === 0 && !isBehind) return [];
+  const partial =
+    restored === undefined
+      ? records.filter(({ impact, isComplete }) => impact === 'intact' && !isComplete)
+      : [];
+  if (affected.length + partial.length === 0 && !isBehind) return [];
   const having = (wanted: RecordState['impact']) => affected.filter(({ impact }) => impact === wanted);
   const sentences = [
     [[...having('undone'), ...repeated], 'Undone, and pending again:', 'Correct a faulty file first.'],
+    [partial, 'Not complete in the backup:', 'The command continues those that still have a file.'],
     [having('split'), 'Undone in only some statements:', 'The command repeats those.'],
     [
       having('mixed'),

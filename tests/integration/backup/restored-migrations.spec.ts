@@ -34,15 +34,17 @@ class World extends BackupCluster {
     };
   }
 
-  migrate(added: Record<string, string> = {}, options: Partial<MigrateOptions> = {}): Promise<number> {
+  async migrate(added: Record<string, string> = {}, options: Partial<MigrateOptions> = {}): Promise<number> {
     const { clock } = this.backups;
-    return migrate(this.client, loadMigrations(Object.assign(this.files, added)), {
+    const count = await migrate(this.client, loadMigrations(Object.assign(this.files, added)), {
       sleep: (ms) => sleep(clock, ms),
       wallMs: () => clock.wallMs(),
       random: new Prng(1),
       keyspace: 'history',
       ...options,
     });
+    if (options.to === undefined) expect(await this.states()).toMatch(/^(applied,?)+$/);
+    return count;
   }
 
   async backUp(): Promise<string> {
@@ -474,7 +476,6 @@ it(
             const count = await world.runCommand(command).catch(expectInconsistent);
             if (typeof count !== 'number') continue;
             expect(await world.counters()).toEqual(expected);
-            expect(await world.migrate()).toBe(0);
             repaired += count;
           }
           backups.push(await world.backUp());
@@ -650,10 +651,7 @@ it(
   'repeats an undone statement, and continues a later one at its checkpoint',
   FULL_SCALE_ONLY,
   World.test(async (world) => {
-    const rows = world.client.keyspace('a');
-    await rows.setMany(Array.from({ length: 600 }, (_, i) => [`k${i}`, i === 99 ? {} : { n: 0 }]));
-    await expect(world.migrate({ '2.sql': increment('b') + increment('a') })).rejects.toThrow('rows so far');
-    await rows.set('k99', { n: 0 });
+    await failInBatches(world, increment('b') + increment('a'));
     await world.runCommand(await world.restore('b'));
     expect([await world.client.query('SELECT DISTINCT n FROM a'), await world.counters()]).toEqual([
       [{ n: 1 }],
@@ -671,5 +669,68 @@ it(
     await expect(world.migrate({ '2.sql': CREATE + copy('a', 't') + CLEAR })).rejects.toThrow('--reapply 2');
     await world.migrate({}, { reapply: [2] });
     expect(await world.client.keyspace('t').count()).toBe(1);
+  }),
+);
+
+/** Lets the last statement of a file fail after some of its batches, and repairs the row. */
+async function failInBatches(world: World, text: string): Promise<void> {
+  const rows = world.client.keyspace('a');
+  await rows.setMany(Array.from({ length: 600 }, (_, i) => [`k${i}`, i === 99 ? {} : { n: 0 }]));
+  await expect(world.migrate({ '2.sql': text })).rejects.toThrow('rows so far');
+  await rows.set('k99', { n: 0 });
+}
+
+it.each<[RestoreBackupOptions, Partial<MigrateOptions>, number[]]>([
+  [{}, { ifReplaced: 'continue' }, [1]],
+  [{}, { ifReplaced: 'restart' }, [1, 2]],
+  [{ part: { keyspace: 'a', prefix: 'k1' } }, { ifReplaced: 'continue' }, [1]],
+  [{ part: { keyspace: 'a', prefix: 'k1' }, rollback: false, overwrite: true }, {}, [1]],
+])(
+  'completes a statement once after a restore that has kept its batches: %j, %j',
+  FULL_SCALE_ONLY,
+  (restore, decision, expected) =>
+    World.test(async (world, before) => {
+      await failInBatches(world, increment('b') + increment('a'));
+      await world.backUp();
+      expect(await world.restore('a', restore)).toBe(decision.ifReplaced === undefined ? '' : UNDECIDED);
+      await world.restore('b', { backup: before });
+      const options = { ...decision, reapply: [2] };
+      await world.migrate({}, { ...options, to: 1 });
+      expect([await world.migrate(), await world.migrate({}, options)]).toEqual([1, 0]);
+      await world.runCommand(await world.restore('b', { backup: before }));
+      expect(await world.client.query('SELECT DISTINCT n FROM a ORDER BY n')).toEqual(
+        expected.map((n) => ({ n })),
+      );
+      expect(await world.restore('a')).toBe(UNDECIDED);
+    })(),
+);
+
+it(
+  'does not continue by itself in a keyspace that was created again before its restore',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    await failInBatches(world, increment('a'));
+    await world.client.keyspaces.delete('a');
+    await world.client.keyspaces.create('a');
+    await world.client.keyspace('a').set('k', { n: 0 });
+    await world.backUp();
+    await world.restore('a');
+    await expect(world.migrate()).rejects.toThrow('--if-replaced');
+    await world.migrate({}, { ifReplaced: 'restart' });
+    expect(await world.counters()).toEqual([1, 0]);
+  }),
+);
+
+it(
+  'completes an interrupted definition after a restore that has undone nothing',
+  FULL_SCALE_ONLY,
+  World.test(async (world) => {
+    vi.spyOn(world.client.keyspaces, 'update').mockRejectedValueOnce(new Error('interrupted'));
+    await expect(world.migrate({ '2.sql': 'ALTER KEYSPACE a SET (key_bytes_max = 99)' })).rejects.toThrow(
+      'interrupted',
+    );
+    await world.backUp();
+    await world.restore('a');
+    expect(await world.migrate()).toBe(1);
   }),
 );

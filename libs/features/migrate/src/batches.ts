@@ -9,7 +9,7 @@ import {
   type TransactionState,
 } from '@holdfast/query';
 import { CostError } from '@holdfast/expression';
-import { badRequest, type ErrorCode, HoldfastError, keyspaceNotFound } from '@holdfast/wire';
+import { type ErrorCode, HoldfastError, keyspaceNotFound } from '@holdfast/wire';
 import { type Batch, BatchFinder } from './batch-finder.ts';
 import { BatchSize } from './batch-size.ts';
 import type { Checkpoint, Effects } from './checkpoint.ts';
@@ -43,9 +43,6 @@ export interface BatchProgress {
 
 type KeyspaceIds = Readonly<Record<string, number>>;
 
-/** What to do with progress that was made in other keyspaces than those that now have their names. */
-export type IfReplaced = 'restart' | 'continue';
-
 /** A statement for {@link runInBatches}, and the row of the type `T` that stores its progress. */
 export interface BatchRun<T> extends StatementAccess {
   readonly client: StatementAccess['client'] & { readonly keyspaces: Pick<Client['keyspaces'], 'describe'> };
@@ -60,8 +57,6 @@ export interface BatchRun<T> extends StatementAccess {
   /** The progress in the row of the checkpoint; undefined before the first batch. @throws if the row is not that of this statement */
   readonly readProgress: (row: T | undefined) => BatchProgress | undefined;
   readonly toRow: (progress: BatchProgress) => T;
-  /** Default: the run fails. */
-  readonly ifReplaced?: IfReplaced | undefined;
   /** Most keys of a batch. With it, even a statement that fits into one transaction is divided. */
   readonly keysMax?: number | undefined;
   readonly onProgress: (progress: BatchProgress) => void;
@@ -146,8 +141,7 @@ class Batches<T> {
     if (stored === undefined || stored.next === null || run.keyspaceIds !== undefined) return stored;
     this.#ids ??= await readIds(run, this.#outline);
     const replaced = findReplaced(stored.ids, this.#ids);
-    if (replaced === undefined || run.ifReplaced === 'continue') return stored;
-    if (run.ifReplaced === 'restart') return undefined;
+    if (replaced === undefined) return stored;
     throw replacedError(replaced);
   }
 
@@ -232,13 +226,15 @@ async function readIds<T>({ client }: BatchRun<T>, { target, sources }: ChangeOu
 
 /** A keyspace gets a new id when it is created again or restored. */
 function findReplaced(earlier: KeyspaceIds | undefined, current: KeyspaceIds): string | undefined {
-  return Object.keys(current).find((name) => earlier?.[name] !== current[name]);
+  return Object.keys(current).find(
+    (name) => earlier !== undefined && Object.hasOwn(earlier, name) && earlier[name] !== current[name],
+  );
 }
 
-function replacedError(name: string): HoldfastError {
-  return badRequest(
-    `"${name}" is not the keyspace in which the statement has begun, as after a restore or a deletion: pass --if-replaced restart if none of the changes of the statement are left, or --if-replaced continue if all of them are`,
-  );
+/** The error for a checkpoint that was made in another keyspace than the one that has its name now. */
+export function replacedError(name: string, place = ''): HoldfastError {
+  const detail = `${place}"${name}" is not the keyspace in which the statement has begun, as after a restore or a deletion: pass --if-replaced restart if none of the changes of the statement are left, or --if-replaced continue if all of them are`;
+  return new HoldfastError('HF_CONFLICT', { detail, outcome: 'not_applied', retryable: false });
 }
 
 /** A batch sees only its own keys, so it would take a key that an earlier one has inserted for an existing row. */

@@ -12,6 +12,8 @@ export interface Effect {
   /** The revisions between which it ran, inclusive. A write cannot contain its own revision, so absent means that of the record. */
   readonly first?: number | undefined;
   readonly last?: number | undefined;
+  /** It was continued at this revision, on the result of all earlier restores. Those do not count against it. */
+  readonly resumed?: number | undefined;
 }
 
 /** The keyspaces that a statement writes or reads. */

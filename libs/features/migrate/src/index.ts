@@ -1,5 +1,5 @@
 export { BATCH_KEYS_MAX } from './batch-size.ts';
-export { type BatchProgress, checkChange, type IfReplaced, runInBatches } from './batches.ts';
+export { type BatchProgress, checkChange, runInBatches } from './batches.ts';
 export { Checkpoint } from './checkpoint.ts';
 export {
   listMigrations,
@@ -9,6 +9,6 @@ export {
   MIGRATIONS_KEYSPACE,
 } from './migrate.ts';
 export { type Migration, type MigrationFiles, readMigrations } from './migration-files.ts';
-export type { MigrationState } from './plan.ts';
+export type { IfReplaced, MigrationState } from './plan.ts';
 export { findLastRestore, inspectRecords, type RecordState } from './records.ts';
 export type { KeyReader } from './statement-rows.ts';

@@ -179,7 +179,7 @@ class MigrationRun {
   }
 
   async #change(position: number, step: Step): Promise<number> {
-    const { sleep, random, onEvent, ifReplaced } = this.#options;
+    const { sleep, random, onEvent } = this.#options;
     const following = this.#migration.steps.slice(position + 1).map(({ digest }) => digest);
     const toRow = (progress: BatchProgress): MigrationRecord =>
       this.#withStatement(position, { state: 'begun', progress, following });
@@ -198,7 +198,6 @@ class MigrationRun {
         return digest === step.digest ? progress : progress && { ...progress, pinned: undefined };
       },
       toRow,
-      ifReplaced,
       checkStop: () => this.#checkLock(),
       onProgress: (progress) => {
         this.#adopt(toRow(progress));
@@ -234,10 +233,12 @@ class MigrationRun {
     const { statements } = this.#record;
     assert(position <= statements.length, 'statements begin in the order of their file');
     const step = this.#migration.steps[position];
+    const { first, resumed } = statements.at(position) ?? {};
     const statement = {
       ...toEffect(step),
       digest: step.digest,
-      first: statements.at(position)?.first,
+      first,
+      resumed,
       ...status,
     };
     return { ...this.#record, statements: statements.toSpliced(position, 1, statement) };

@@ -13,8 +13,11 @@ import {
 import type { Migration } from './migration-files.ts';
 import type { Step } from './migration-step.ts';
 import { type Assessment, rewind } from './restore-impact.ts';
-import { type History, isInDoubt } from './records.ts';
-import type { BatchProgress, IfReplaced } from './batches.ts';
+import { type History, isInDoubt, listReplaced } from './records.ts';
+import { type BatchProgress, replacedError } from './batches.ts';
+
+/** What to do with the checkpoint of a statement whose keyspace was created again or restored. */
+export type IfReplaced = 'restart' | 'continue';
 
 /** What an operator has decided about a run, and about migrations that cannot simply run. */
 export interface Decisions {
@@ -122,13 +125,21 @@ export function planRun(
   for (const migration of open) {
     const { version } = migration;
     const rewound = records.get(version) ?? newRecord(migration, now);
+    const found = assessments.get(version);
     const record = marked.includes(migration)
       ? toMarked(migration, rewound, history, now)
-      : decide(migration, rewound, assessments.get(version), history, decisions);
+      : resume(
+          decide(migration, rewound, found, history, decisions),
+          found?.touched ?? [],
+          history,
+          decisions,
+        );
     // A file without a record would look as if it had been inserted before a later one that this plan records.
     if (records.has(version) || version <= lastNamed) records.set(version, record);
   }
-  const hasDecision = marked.length > 0 || open.some(({ version }) => reapply.includes(version));
+  const hasDecision =
+    marked.length > 0 ||
+    open.some(({ version }) => reapply.includes(version) || decisions.ifReplaced !== undefined);
   if (runs.length === 0 && !hasDecision) return { writes: [], marked, runs };
 
   for (const { record, impact, isUndone, obstacles } of history.assessments) {
@@ -176,7 +187,7 @@ function decide(
     !found.touched.some((i) => isComplete(found.record.statements[i]));
   const continues = canContinue && ifReplaced !== undefined;
   if (continues) checkFiles([migration], [found.record], acceptsEdit);
-  const decided = continues ? { ...found.record, accepted: restoredAt } : rewound;
+  const decided = continues ? found.record : rewound;
   const doubtful = findDoubtfulStep(migration, rewound, history);
   if (doubtful !== undefined) {
     if (reapply.includes(version)) return { ...decided, accepted: restoredAt, settled: restoredAt };
@@ -205,6 +216,38 @@ function decide(
   throw conflictError(
     `${file}: ${problem}: ${[...places].join(', ')}. Bring all keyspaces of the file to the same moment, run these statements again with ${reapplyOption}, or ${alternative}`,
   );
+}
+
+/**
+ * Binds the statements that have begun to the present keyspaces. Their revisions will then span restores that have undone none of their
+ * work, or that an operator has accepted.
+ *
+ * @throws HoldfastError `HF_CONFLICT` if a checkpoint is that of a replaced keyspace, and no decision covers it
+ */
+function resume(
+  record: MigrationRecord,
+  touched: readonly number[],
+  { keyspaces, restoredAt, revision }: History,
+  { ifReplaced }: Decisions,
+): MigrationRecord {
+  const statements = record.statements.map((statement, position) => {
+    if (statement?.state !== 'begun') return statement;
+    const { progress, first = 0, resumed = first } = statement;
+    const replaced = listReplaced(statement, keyspaces);
+    if (replaced.length > 0 && ifReplaced === undefined)
+      throw replacedError(replaced[0].name, `${record.file}: `);
+    const isAffected = replaced.length > 0 || touched.includes(position);
+    if (!isAffected && restoredAt <= resumed) return statement;
+    const ids = { ...progress?.ids, ...Object.fromEntries(replaced.map(({ name, id }) => [name, id])) };
+    const restarts = isAffected && ifReplaced === 'restart';
+    return {
+      ...statement,
+      last: revision,
+      resumed: revision,
+      progress: restarts ? undefined : progress && { ...progress, ids },
+    };
+  });
+  return statements.every((one, i) => one === record.statements[i]) ? record : { ...record, statements };
 }
 
 /** Describes a due statement that would run after a later one with which it conflicts, if there is any. */

@@ -1,6 +1,6 @@
 import type { Client, KeyspaceInfo } from '@holdfast/client';
 import { hasCode, HoldfastError, badRequest } from '@holdfast/wire';
-import type { MigrationRecord } from './history.ts';
+import type { MigrationRecord, StatementRecord } from './history.ts';
 import {
   assess,
   type Assessment,
@@ -38,12 +38,24 @@ export function isInDoubt(
   return (undecided.get(keyspace) ?? 0) > (record?.accepted ?? 0);
 }
 
+/** The keyspaces that have other ids than in the checkpoint of an unfinished statement. */
+export function listReplaced(
+  statement: StatementRecord | null,
+  all: readonly KeyspaceInfo[],
+): readonly KeyspaceInfo[] {
+  const { ids, next } = statement?.progress ?? {};
+  if (ids === undefined || next === null) return [];
+  return all.filter(({ name, id }) => Object.hasOwn(ids, name) && ids[name] !== id);
+}
+
 /** What the report of a restore needs to know about one recorded migration. */
 export interface RecordState {
   readonly version: number;
   readonly file: string;
   readonly isComplete: boolean;
   readonly impact: Impact;
+  /** It stands within a statement of which no restore has undone a batch, but one of its keyspaces has a new id. */
+  readonly isReplaced: boolean;
   /** The keyspaces that the migration has changed. */
   readonly keyspaces: readonly string[];
 }
@@ -126,8 +138,8 @@ export async function inspectRecords(client: Client, keyspace: string): Promise<
   try {
     const rows = await readRows(client, keyspace);
     if (rows.length === 0) return [];
-    const { assessments, undecided } = await toHistory(client, keyspace, rows);
-    return assessments.map(({ record, impact }) => {
+    const { assessments, undecided, keyspaces: all } = await toHistory(client, keyspace, rows);
+    return assessments.map(({ record, impact, touched }) => {
       const { version, file, applied_at, statements, rewound = [] } = record;
       const keyspaces = [...statements, ...rewound].flatMap((one) => one?.keyspace ?? []);
       // A run that the records have lost can have repeated what they show as undone.
@@ -137,6 +149,7 @@ export async function inspectRecords(client: Client, keyspace: string): Promise<
         file,
         isComplete: applied_at !== undefined,
         impact: isMixed ? 'mixed' : impact,
+        isReplaced: statements.some((one, i) => !touched.includes(i) && listReplaced(one, all).length > 0),
         keyspaces,
       };
     });

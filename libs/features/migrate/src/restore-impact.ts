@@ -95,13 +95,14 @@ export function assess(
   restores: ReadonlyMap<string, Restores>,
   unrecorded: ReadonlyMap<string, number>,
 ): readonly Assessment[] {
-  const judgeIn = ({ accepted = 0 }: MigrationRecord, effect: Effect) =>
-    (unrecorded.get(effect.keyspace) ?? 0) > Math.max(accepted, effect.first ?? 0)
-      ? 'mixed'
-      : judge(
-          effect,
-          (restores.get(effect.keyspace) ?? []).filter(({ until }) => until > accepted),
-        );
+  const judgeIn = (record: MigrationRecord, effect: Effect): StatementState => {
+    const accepted = Math.max(record.accepted ?? 0, effect.resumed ?? 0);
+    if ((unrecorded.get(effect.keyspace) ?? 0) > Math.max(accepted, effect.first ?? 0)) return 'mixed';
+    return judge(
+      effect,
+      (restores.get(effect.keyspace) ?? []).filter(({ until }) => until > accepted),
+    );
+  };
   const isRevived = (record: MigrationRecord, statement: RewoundStatement): boolean =>
     (restores.get(statement.keyspace) ?? []).some(
       ({ after, until }) => after <= statement.at && until > Math.max(statement.at, record.accepted ?? 0),

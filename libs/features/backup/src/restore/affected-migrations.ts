@@ -59,11 +59,17 @@ function toAttention(
     restored === undefined
       ? records.filter(({ impact, isComplete }) => impact === 'intact' && !isComplete)
       : [];
-  if (affected.length + partial.length === 0 && !isBehind) return [];
+  const replaced = records.filter(({ isReplaced }) => isReplaced);
+  if (affected.length + partial.length + replaced.length === 0 && !isBehind) return [];
   const having = (wanted: RecordState['impact']) => affected.filter(({ impact }) => impact === wanted);
   const sentences = [
     [[...having('undone'), ...repeated], 'Undone, and pending again:', 'Correct a faulty file first.'],
     [partial, 'Not complete in the backup:', 'The command continues those that still have a file.'],
+    [
+      replaced,
+      'Stopped within a statement, of which no restore has undone a batch:',
+      'Add --if-replaced continue to the command, or --if-replaced restart if you have created its keyspace again.',
+    ],
     [having('split'), 'Undone in only some statements:', 'The command repeats those.'],
     [
       having('mixed'),

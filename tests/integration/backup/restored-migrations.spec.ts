@@ -692,7 +692,9 @@ it.each<[RestoreBackupOptions, Partial<MigrateOptions>, number[]]>([
     World.test(async (world, before) => {
       await failInBatches(world, increment('b') + increment('a'));
       await world.backUp();
-      expect(await world.restore('a', restore)).toBe(decision.ifReplaced === undefined ? '' : UNDECIDED);
+      expect(await world.restore('a', restore)).toMatch(
+        decision.ifReplaced === undefined ? /^$/ : /history --last-restore/,
+      );
       await world.restore('b', { backup: before });
       const options = { ...decision, reapply: [2] };
       await world.migrate({}, { ...options, to: 1 });
@@ -716,6 +718,9 @@ it(
     await world.backUp();
     await world.restore('a');
     await expect(world.migrate()).rejects.toThrow('--if-replaced');
+    await expect(world.migrate({}, { ifReplaced: 'continue', lastRestore: 1 })).rejects.toThrow(
+      '--if-replaced',
+    );
     await world.migrate({}, { ifReplaced: 'restart' });
     expect(await world.counters()).toEqual([1, 0]);
   }),

@@ -47,7 +47,7 @@ export function addMigrateCommand(program: Command, output: Output): void {
     .option('--mark-applied <numbers>', 'record these migrations as applied, without running them', numbers)
     .option(
       '--last-restore <revision>',
-      'ignore --reapply and --mark-applied after a later restore',
+      'ignore --reapply, --mark-applied and --if-replaced after a later restore',
       wholeNumber(0, Number.MAX_SAFE_INTEGER),
     )
     .addOption(

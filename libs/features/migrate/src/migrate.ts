@@ -82,7 +82,9 @@ export async function migrate(
   const plan = (history: History): Plan => {
     const isOutdated =
       lastRestore !== undefined && findRestoredAfter(history.keyspaces, used, lastRestore) !== undefined;
-    const decisions = isOutdated ? { ...options, reapply: [], markApplied: [] } : options;
+    const decisions = isOutdated
+      ? { ...options, reapply: [], markApplied: [], ifReplaced: undefined }
+      : options;
     return planRun(migrations, history, decisions, new Date(options.wallMs()).toISOString());
   };
   const unlocked = await readRecords(client, keyspace);
@@ -234,13 +236,7 @@ class MigrationRun {
     assert(position <= statements.length, 'statements begin in the order of their file');
     const step = this.#migration.steps[position];
     const { first, resumed } = statements.at(position) ?? {};
-    const statement = {
-      ...toEffect(step),
-      digest: step.digest,
-      first,
-      resumed,
-      ...status,
-    };
+    const statement = { ...toEffect(step), digest: step.digest, first, resumed, ...status };
     return { ...this.#record, statements: statements.toSpliced(position, 1, statement) };
   }
 

@@ -31,7 +31,7 @@ export interface Decisions {
   readonly reapply?: readonly number[] | undefined;
   /** The numbers of migrations that are recorded as completely applied, without running any statement. */
   readonly markApplied?: readonly number[] | undefined;
-  /** `reapply` and `markApplied` hold only if no keyspace of the migrations or their records was restored after this revision. */
+  /** `reapply`, `markApplied` and `ifReplaced` hold only if no keyspace of the files or the records was restored after this revision. */
   readonly lastRestore?: number | undefined;
 }
 

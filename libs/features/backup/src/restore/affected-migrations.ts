@@ -14,8 +14,8 @@ interface RestoredKeyspace {
 }
 
 /**
- * The migrations that restores have undone, completely or in part, and those that a restored cluster has yet to complete. Any strong keyspace can have records of migrations, so this costs one
- * short scan of each.
+ * The migrations that restores have undone, completely or in part, and those that a restored cluster has yet to complete. Any strong
+ * keyspace can have records of migrations, so this costs one short scan of each.
  *
  * @param restored undefined for the whole cluster
  */
@@ -103,7 +103,7 @@ function toAttention(
         keyspace: keyspace === MIGRATIONS_KEYSPACE ? undefined : keyspace,
         reapply,
         'mark-applied': markApplied,
-        'last-restore': (reapply ?? markApplied) && lastRestore,
+        'last-restore': (reapply ?? markApplied ?? toNumbers(replaced)) && lastRestore,
       }),
     },
   ];

@@ -212,7 +212,7 @@ it(
     await world.migrate();
     expect(await world.restore('a')).toBe(UNDECIDED);
     await world.restore('history');
-    await expect(world.migrate()).rejects.toThrow('--if-replaced continue');
+    await expect(world.migrate({}, { reapply: [2] })).rejects.toThrow('--if-replaced continue');
     await world.migrate({}, { reapply: [2], ifReplaced: 'continue' });
     expect(await world.client.query('SELECT DISTINCT n FROM a')).toEqual([{ n: 1 }]);
   }),
@@ -738,4 +738,25 @@ it(
     await world.restore('a');
     expect(await world.migrate()).toBe(1);
   }),
+);
+
+it.each<RestoreBackupOptions>([{}, { rollback: false, overwrite: true }])(
+  'does not continue at a checkpoint that a restore with %j has outdated',
+  FULL_SCALE_ONLY,
+  (options) =>
+    World.test(async (world) => {
+      const rows = world.client.keyspace('a');
+      await failInBatches(world, increment('a'));
+      const backup = await world.backUp();
+      await rows.setMany(Array.from({ length: 600 }, (_, i) => [`z${i}`, i === 99 ? {} : { n: 0 }]));
+      await expect(world.migrate()).rejects.toThrow('the row z99');
+      await world.restore('a', options);
+      for (const reapply of [[], [2]])
+        await expect(world.migrate({}, { reapply, ifReplaced: 'continue' })).rejects.toThrow(
+          'no longer matches',
+        );
+      for (const keyspace of ['history', 'a']) await world.restore(keyspace, { backup });
+      await world.migrate({}, { ifReplaced: 'continue' });
+      expect(await world.client.query('SELECT DISTINCT n FROM a')).toEqual([{ n: 1 }]);
+    })(),
 );

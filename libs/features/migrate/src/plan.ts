@@ -128,12 +128,7 @@ export function planRun(
     const found = assessments.get(version);
     const record = marked.includes(migration)
       ? toMarked(migration, rewound, history, now)
-      : resume(
-          decide(migration, rewound, found, history, decisions),
-          found?.touched ?? [],
-          history,
-          decisions,
-        );
+      : resume(decide(migration, rewound, found, history, decisions), history, decisions);
     // A file without a record would look as if it had been inserted before a later one that this plan records.
     if (records.has(version) || version <= lastNamed) records.set(version, record);
   }
@@ -171,7 +166,7 @@ function decide(
   rewound: MigrationRecord,
   found: Assessment | undefined,
   history: History,
-  { acceptsEdit = false, ifReplaced, reapply = [], markApplied = [] }: Decisions,
+  { ifReplaced, reapply = [], markApplied = [] }: Decisions,
 ): MigrationRecord {
   const { version, file } = migration;
   const { restoredAt } = history;
@@ -181,24 +176,23 @@ function decide(
     throw conflictError(
       `${file}: a restore has affected this migration, and it cannot be repeated, because these keyspaces are gone or have later changes: ${found.obstacles.join(', ')}. Bring them to the moment of that restore too, or repair the data yourself and record the file as applied with ${markOption}`,
     );
-  const canContinue =
+  const hasLostCheckpoint =
     found?.impact === 'mixed' &&
-    found.revived.length === 0 &&
-    !found.touched.some((i) => isComplete(found.record.statements[i]));
-  const continues = canContinue && ifReplaced !== undefined;
-  if (continues) checkFiles([migration], [found.record], acceptsEdit);
-  const decided = continues ? found.record : rewound;
+    found.touched.some((i) => found.record.statements[i]?.progress !== undefined);
+  if (hasLostCheckpoint && ifReplaced === 'continue')
+    throw conflictError(
+      `${file}: after a restore, its checkpoint no longer matches the rows, so --if-replaced continue would skip or repeat some. Roll back the records and then the keyspaces of the file to one backup, or run the statement for all rows with only ${reapplyOption}`,
+    );
   const doubtful = findDoubtfulStep(migration, rewound, history);
   if (doubtful !== undefined) {
-    if (reapply.includes(version)) return { ...decided, accepted: restoredAt, settled: restoredAt };
-    const resumption = canContinue ? ' (with --if-replaced continue, from its checkpoint)' : '';
+    if (reapply.includes(version)) return { ...rewound, accepted: restoredAt, settled: restoredAt };
     throw conflictError(
-      `${file}: after a restore, the records do not show whether ${doubtful.action.keyspace} has this migration already. Run it with ${reapplyOption}${resumption}, or record it as applied with ${markOption}`,
+      `${file}: after a restore, the records do not show whether ${doubtful.action.keyspace} has this migration already. Run it with ${reapplyOption}, or record it as applied with ${markOption}`,
     );
   }
-  if (found === undefined || found.impact === 'intact') return decided;
-  if (reapply.includes(version)) return { ...decided, settled: restoredAt };
-  if (found.impact === 'undone' || continues) return decided;
+  if (found === undefined || found.impact === 'intact') return rewound;
+  if (reapply.includes(version)) return { ...rewound, settled: restoredAt };
+  if (found.impact === 'undone') return rewound;
 
   const { record, impact, touched, revived } = found;
   const affected = [
@@ -210,36 +204,31 @@ function decide(
     impact === 'split'
       ? 'a restore has undone only these statements'
       : 'keyspaces of these statements were restored or deleted, and they are not known to be safe to repeat';
-  const alternative = canContinue
-    ? 'continue at the checkpoint with --if-replaced continue'
-    : `record the whole file as applied with ${markOption}`;
   throw conflictError(
-    `${file}: ${problem}: ${[...places].join(', ')}. Bring all keyspaces of the file to the same moment, run these statements again with ${reapplyOption}, or ${alternative}`,
+    `${file}: ${problem}: ${[...places].join(', ')}. Bring all keyspaces of the file to the same moment, run these statements again with ${reapplyOption}, or record the whole file as applied with ${markOption}`,
   );
 }
 
 /**
- * Binds the statements that have begun to the present keyspaces. Their revisions will then span restores that have undone none of their
- * work, or that an operator has accepted.
+ * Binds the statements that have begun to the present keyspaces. Their revisions will then span restores, but only those that have
+ * undone none of their work, because any other statement has been rewound.
  *
  * @throws HoldfastError `HF_CONFLICT` if a checkpoint is that of a replaced keyspace, and no decision covers it
  */
 function resume(
   record: MigrationRecord,
-  touched: readonly number[],
   { keyspaces, restoredAt, revision }: History,
   { ifReplaced }: Decisions,
 ): MigrationRecord {
-  const statements = record.statements.map((statement, position) => {
+  const statements = record.statements.map((statement) => {
     if (statement?.state !== 'begun') return statement;
     const { progress, first = 0, resumed = first } = statement;
     const replaced = listReplaced(statement, keyspaces);
     if (replaced.length > 0 && ifReplaced === undefined)
       throw replacedError(replaced[0].name, `${record.file}: `);
-    const isAffected = replaced.length > 0 || touched.includes(position);
-    if (!isAffected && restoredAt <= resumed) return statement;
+    if (replaced.length === 0 && restoredAt <= resumed) return statement;
     const ids = { ...progress?.ids, ...Object.fromEntries(replaced.map(({ name, id }) => [name, id])) };
-    const restarts = isAffected && ifReplaced === 'restart';
+    const restarts = replaced.length > 0 && ifReplaced === 'restart';
     return {
       ...statement,
       last: revision,

@@ -108,10 +108,10 @@ async function readRows(client: Client, keyspace: string): Promise<readonly Row[
 async function toHistory(client: Client, keyspace: string, rows: readonly Row[]): Promise<History> {
   const keyspaces = await client.keyspaces.list();
   const restores = new Map(keyspaces.map((one) => [one.name, one.restores ?? []]));
-  // A restored record has a new revision, which says nothing about the beginning of its statement.
-  const restoredAt = restores.get(keyspace)?.at(-1)?.until ?? 0;
+  // A restored record has a new revision. Of its statement, it is only known that it ran before the restored state.
+  const { after = 0, until = 0, whole = false, foreign = false } = restores.get(keyspace)?.at(-1) ?? {};
   const records = rows.map(({ value, revision }) =>
-    stamp(value, revision, revision > restoredAt ? revision : 1),
+    revision > until ? stamp(value, revision) : stamp(value, whole && !foreign ? after : revision, 1),
   );
   const unrecorded = findUnrecordedStates(restores, keyspace);
   const settledAt = records.reduce((latest, { settled = 0 }) => Math.max(latest, settled), 0);
@@ -122,7 +122,7 @@ async function toHistory(client: Client, keyspace: string, rows: readonly Row[])
       restores,
       unrecorded,
     ),
-    undecided: new Map(doubts.filter(([, until]) => until > settledAt)),
+    undecided: new Map(doubts.filter(([, restoredAt]) => restoredAt > settledAt)),
     revisions: new Map(rows.map(({ value, revision }) => [value.version, revision])),
     revision: rows.reduce((latest, { revision }) => Math.max(latest, revision), findLastRestore(keyspaces)),
     keyspaces,
@@ -143,13 +143,15 @@ export async function inspectRecords(client: Client, keyspace: string): Promise<
       const { version, file, applied_at, statements, rewound = [] } = record;
       const keyspaces = [...statements, ...rewound].flatMap((one) => one?.keyspace ?? []);
       // A run that the records have lost can have repeated what they show as undone.
-      const isMixed = impact !== 'intact' && keyspaces.some((name) => isInDoubt(undecided, name, record));
+      const isDoubtful = impact === 'mixed' || keyspaces.some((name) => isInDoubt(undecided, name, record));
       return {
         version,
         file,
         isComplete: applied_at !== undefined,
-        impact: isMixed ? 'mixed' : impact,
-        isReplaced: statements.some((one, i) => !touched.includes(i) && listReplaced(one, all).length > 0),
+        impact: impact !== 'intact' && isDoubtful ? 'mixed' : impact,
+        isReplaced:
+          !isDoubtful &&
+          statements.some((one, i) => !touched.includes(i) && listReplaced(one, all).length > 0),
         keyspaces,
       };
     });

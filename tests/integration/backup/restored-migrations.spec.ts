@@ -673,11 +673,11 @@ it(
 );
 
 /** Lets the last statement of a file fail after some of its batches, and repairs the row. */
-async function failInBatches(world: World, text: string): Promise<void> {
+async function failInBatches(world: World, text: string, failing = 99): Promise<void> {
   const rows = world.client.keyspace('a');
-  await rows.setMany(Array.from({ length: 600 }, (_, i) => [`k${i}`, i === 99 ? {} : { n: 0 }]));
+  await rows.setMany(Array.from({ length: 600 }, (_, i) => [`k${i}`, i === failing ? {} : { n: 0 }]));
   await expect(world.migrate({ '2.sql': text })).rejects.toThrow('rows so far');
-  await rows.set('k99', { n: 0 });
+  await rows.set(`k${failing}`, { n: 0 });
 }
 
 it.each<[RestoreBackupOptions, Partial<MigrateOptions>, number[]]>([
@@ -758,5 +758,30 @@ it.each<RestoreBackupOptions>([{}, { rollback: false, overwrite: true }])(
       for (const keyspace of ['history', 'a']) await world.restore(keyspace, { backup });
       await world.migrate({}, { ifReplaced: 'continue' });
       expect(await world.client.query('SELECT DISTINCT n FROM a')).toEqual([{ n: 1 }]);
+    })(),
+);
+
+it.each([
+  ['rolled back', {}, true],
+  ['deleted and restored', { rollback: false }, true],
+  ['overwritten', { rollback: false, overwrite: true }, false],
+  ['written again', undefined, false],
+])(
+  'does not take a first batch for undone after its record was %s',
+  FULL_SCALE_ONLY,
+  (how, options, canContinue) =>
+    World.test(async (world, before) => {
+      const { client } = world;
+      await failInBatches(world, increment('a'), 400);
+      await world.backUp();
+      const records = client.keyspace('history');
+      if (how === 'deleted and restored') await client.keyspaces.delete('history');
+      if (options === undefined) await records.set('migration/2', (await records.get('migration/2'))!.value);
+      else await world.restore('history', options);
+      await world.restore('a');
+      await expect(world.migrate()).rejects.toMatchObject(INCONSISTENT);
+      if (!canContinue) await world.restore('a', { backup: before });
+      await world.migrate({}, { ifReplaced: 'continue' });
+      expect(await client.query('SELECT DISTINCT n FROM a')).toEqual([{ n: 1 }]);
     })(),
 );

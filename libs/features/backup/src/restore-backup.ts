@@ -494,7 +494,7 @@ class RestoreRun {
       if (target !== undefined || source.name === name) {
         const restore = {
           after: source.name === name ? this.#revision : 0,
-          until: staging.revision,
+          until: Math.max(staging.revision, written),
           whole: kept === undefined && source.name === name && selection.prefix.length === 0,
           ...(this.#isForeign && { foreign: true }),
         };

@@ -9,8 +9,9 @@ export interface Effect {
   readonly keyspace: string;
   /** The keyspaces that an `INSERT … SELECT` has read. */
   readonly sources?: readonly string[];
-  /** The revisions between which it ran, inclusive. A write cannot contain its own revision, so absent means that of the record. */
+  /** It has had no effect before this revision. Every recorded statement has it, because a restore gives the record a new revision. */
   readonly first?: number | undefined;
+  /** It has had no effect after this revision. A write cannot contain its own revision, so absent means that of the record. */
   readonly last?: number | undefined;
   /** It was continued at this revision, on the result of all earlier restores. Those do not count against it. */
   readonly resumed?: number | undefined;

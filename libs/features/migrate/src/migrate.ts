@@ -102,7 +102,8 @@ export async function migrate(
   try {
     const history = await readRecords(client, keyspace);
     // A fencing token is the revision at which the lock was requested.
-    const { writes, marked, runs } = plan({ ...history, revision: Math.max(history.revision, lock.token) });
+    let revision = Math.max(history.revision, lock.token);
+    const { writes, marked, runs } = plan({ ...history, revision });
     await writeRecords(client, lock, writes, history);
     for (const migration of marked) onEvent?.({ kind: 'marked', migration });
     const checkPlan = async (): Promise<void> => {
@@ -111,7 +112,8 @@ export async function migrate(
       const detail = `${restored} was restored during this run, which has stopped between two statements: run it again`;
       throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
     };
-    for (const migration of runs) await new MigrationRun(client, migration, lock, options).run(checkPlan);
+    for (const migration of runs)
+      revision = await new MigrationRun(client, migration, lock, revision, options).run(checkPlan);
     await checkPlan();
     return marked.length + runs.length;
   } finally {
@@ -143,21 +145,33 @@ class MigrationRun {
   readonly #client: Client;
   readonly #migration: Migration;
   readonly #lock: Lock;
+  /** A revision that precedes everything that this run of the migration writes. */
+  readonly #startRevision: number;
   readonly #options: MigrateOptions;
   readonly #checkpoint: Checkpoint<MigrationRecord>;
   #record: MigrationRecord;
 
-  constructor(client: Client, migration: Migration, lock: Lock, options: MigrateOptions) {
+  constructor(
+    client: Client,
+    migration: Migration,
+    lock: Lock,
+    startRevision: number,
+    options: MigrateOptions,
+  ) {
     this.#client = client;
     this.#migration = migration;
     this.#lock = lock;
+    this.#startRevision = startRevision;
     this.#options = options;
     this.#checkpoint = new Checkpoint(client, options.keyspace, RECORD_PREFIX + migration.version);
     this.#record = newRecord(migration, this.#now());
   }
 
-  /** @param checkPlan throws if a restore has outdated the plan */
-  async run(checkPlan: () => Promise<void>): Promise<void> {
+  /**
+   * @param checkPlan throws if a restore has outdated the plan
+   * @returns the revision of its last write
+   */
+  async run(checkPlan: () => Promise<void>): Promise<number> {
     const migration = this.#migration;
     this.#adopt(await this.#checkpoint.read());
     let changed = 0;
@@ -178,6 +192,7 @@ class MigrationRun {
     const statements = this.#record.statements.slice(0, migration.steps.length);
     await this.#save({ ...this.#record, file: migration.file, statements, applied_at: this.#now() });
     this.#options.onEvent?.({ kind: 'applied', migration, changed });
+    return this.#checkpoint.revision;
   }
 
   async #change(position: number, step: Step): Promise<number> {
@@ -235,7 +250,8 @@ class MigrationRun {
     const { statements } = this.#record;
     assert(position <= statements.length, 'statements begin in the order of their file');
     const step = this.#migration.steps[position];
-    const { first, resumed } = statements.at(position) ?? {};
+    const next = Math.max(this.#startRevision, this.#checkpoint.revision) + 1;
+    const { first = next, resumed } = statements.at(position) ?? {};
     const statement = { ...toEffect(step), digest: step.digest, first, resumed, ...status };
     return { ...this.#record, statements: statements.toSpliced(position, 1, statement) };
   }

@@ -187,7 +187,7 @@ function decide(
   if (doubtful !== undefined) {
     if (reapply.includes(version)) return { ...rewound, accepted: restoredAt, settled: restoredAt };
     throw conflictError(
-      `${file}: after a restore, the records do not show whether ${doubtful.action.keyspace} has this migration already. Run it with ${reapplyOption}, or record it as applied with ${markOption}`,
+      `${file}: after a restore, the records do not show whether ${doubtful.action.keyspace} has this migration already. Roll that keyspace back to the moment of the records, run it with ${reapplyOption}, or record it as applied with ${markOption}`,
     );
   }
   if (found === undefined || found.impact === 'intact') return rewound;

@@ -108,10 +108,10 @@ async function readRows(client: Client, keyspace: string): Promise<readonly Row[
 async function toHistory(client: Client, keyspace: string, rows: readonly Row[]): Promise<History> {
   const keyspaces = await client.keyspaces.list();
   const restores = new Map(keyspaces.map((one) => [one.name, one.restores ?? []]));
-  // A restored record has a new revision. Of its statement, it is only known that it ran before the restored state.
+  // A restored record has a new revision. That of the restored state is a closer bound for its statements.
   const { after = 0, until = 0, whole = false, foreign = false } = restores.get(keyspace)?.at(-1) ?? {};
   const records = rows.map(({ value, revision }) =>
-    revision > until ? stamp(value, revision) : stamp(value, whole && !foreign ? after : revision, 1),
+    stamp(value, revision <= until && whole && !foreign ? after : revision),
   );
   const unrecorded = findUnrecordedStates(restores, keyspace);
   const settledAt = records.reduce((latest, { settled = 0 }) => Math.max(latest, settled), 0);

@@ -29,11 +29,9 @@ export interface Assessment {
 
 type Restores = NonNullable<KeyspaceInfo['restores']>;
 
-/** Fills in the revisions that a record could not contain when it was written. */
-export function stamp(record: MigrationRecord, revision: number, earliest = revision): MigrationRecord {
-  const statements = record.statements.map(
-    (one) => one && { ...one, first: one.first ?? earliest, last: one.last ?? revision },
-  );
+/** Fills in the last revision of a statement, which a record could not contain when it was written. */
+export function stamp(record: MigrationRecord, revision: number): MigrationRecord {
+  const statements = record.statements.map((one) => one && { ...one, last: one.last ?? revision });
   return { ...record, statements };
 }
 

@@ -23,6 +23,8 @@ export interface HistoryOptions {
   readonly wal?: boolean;
   /** Keys in use. Default 300. */
   readonly keys?: number;
+  /** The share of the writes that are deletions. Default 0.25. */
+  readonly deletions?: number;
   /** Increase the horizon, so that old versions can be dropped. Default true. */
   readonly horizon?: boolean;
   /** Start flushes and compactions without awaiting them. For disks with delays. */
@@ -149,7 +151,7 @@ export class TreeHistory {
       const revision = randomChance(random, 0.05)
         ? randomInteger(random, oldest, this.#revision)
         : this.#revision;
-      const value = randomChance(random, 0.25) ? undefined : randomValue(random);
+      const value = randomChance(random, this.#options.deletions ?? 0.25) ? undefined : randomValue(random);
       if (value === undefined) batch.delete(key, revision);
       else batch.put(key, revision, value);
       this.#model.put(key, revision, value);

@@ -80,6 +80,12 @@ describe('a tree against a sorted map', () => {
     });
   }
 
+  // A scan seeks among tombstones only where many of them lie between two values.
+  it.each([1, 2, 3])('agrees when most writes are deletions, seed %i', async (seed) => {
+    const options = { seed, steps: 300, disk: new SimDisk({ seed }), tree: tiny, deletions: 0.85 };
+    expect((await new TreeHistory(options).run()).scanned).toBeGreaterThan(0);
+  });
+
   for (const [map, seeds] of [
     ['copy', [3]],
     ['none', [4, 5]],

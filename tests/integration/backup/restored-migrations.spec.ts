@@ -8,6 +8,7 @@ import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
 import fc from 'fast-check';
 import { expect, it, vi } from 'vitest';
 
+const INTERRUPTED = new Error('interrupted');
 const INCONSISTENT = { code: 'HF_CONFLICT', retryable: false };
 const expectInconsistent = (error: unknown): void => expect(error).toMatchObject(INCONSISTENT);
 /** A printed command that leaves the decision to the operator. */
@@ -62,23 +63,22 @@ class World extends BackupCluster {
   }
 
   /** Runs a printed command. */
-  runCommand(command: string, to?: number): Promise<number> {
+  runCommand(command: string, options: Partial<MigrateOptions> = {}): Promise<number> {
     const [reapply, markApplied, lastRestore] = ['reapply', 'mark-applied', 'last-restore'].map((name) =>
       new RegExp(`--${name} (\\S+)`).exec(command)?.[1].split(',').map(Number),
     );
-    return this.migrate({}, { to, reapply, markApplied, lastRestore: lastRestore?.[0] });
+    return this.migrate({}, { ...options, reapply, markApplied, lastRestore: lastRestore?.[0] });
   }
 
   /** Lets a run fail before one of its statements, each of which begins with a listing of the keyspaces, as both plans do. */
   async interrupt(statements: number, run: () => Promise<unknown>): Promise<void> {
     const { keyspaces } = this.client;
     const list = keyspaces.list.bind(keyspaces);
-    const interrupted = new Error('interrupted');
     let left = statements + 2;
     using _ = vi
       .spyOn(keyspaces, 'list')
-      .mockImplementation(() => (left-- > 0 ? list() : Promise.reject(interrupted)));
-    await run().catch((error: unknown) => error === interrupted || expectInconsistent(error));
+      .mockImplementation(() => (left-- > 0 ? list() : Promise.reject(INTERRUPTED)));
+    await run().catch((error: unknown) => error === INTERRUPTED || expectInconsistent(error));
   }
 
   async states(): Promise<string> {
@@ -472,7 +472,8 @@ it(
           if (!isFollowed && i < rollbacks.length - 1) continue;
           for (const command of commands.splice(0)) {
             // An interrupted run must leave a state from which the next one continues.
-            if (moment % 2 === 1) await world.runCommand(command, 2 + (moment % 5)).catch(expectInconsistent);
+            if (moment % 2 === 1)
+              await world.runCommand(command, { to: 2 + (moment % 5) }).catch(expectInconsistent);
             const count = await world.runCommand(command).catch(expectInconsistent);
             if (typeof count !== 'number') continue;
             expect(await world.counters()).toEqual(expected);
@@ -785,3 +786,61 @@ it.each([
       expect(await client.query('SELECT DISTINCT n FROM a')).toEqual([{ n: 1 }]);
     })(),
 );
+
+it('changes each row once, or asks, after any stops, backups and restores', FULL_SCALE_ONLY, async () => {
+  const round = fc.record({
+    /** The run stops before this statement, or after this many batches. */
+    stop: fc.record({ isWithin: fc.boolean(), after: fc.nat(3) }),
+    restored: fc.oneof(
+      fc.constant<string[]>(['history', 'a', 'b']),
+      fc.shuffledSubarray(['history', 'a', 'b']),
+    ),
+    age: fc.constantFrom(0, 0, 1, 2),
+    isDeleted: fc.boolean(),
+  });
+  const options = { ifReplaced: 'continue' } as const;
+  let completed = 0;
+  const property = fc.asyncProperty(fc.array(round, { minLength: 1, maxLength: 3 }), (rounds) =>
+    World.test(async (world) => {
+      const { client } = world;
+      await client.keyspace('a').setMany(Array.from({ length: 510 }, (_, i) => [`k${i}`, { n: 0 }]));
+      Object.assign(world.files, {
+        '2.sql': append('b', 1) + append('a', 2) + append('b', 3),
+        '3.sql': append('a', 4),
+      });
+      const backups = [await world.backUp()];
+      let command = '';
+      for (const { stop, restored, age, isDeleted } of rounds) {
+        let batches = stop.after;
+        const onEvent = (): void => {
+          if (stop.isWithin && batches-- === 0) throw INTERRUPTED;
+        };
+        await world.interrupt(stop.isWithin ? 99 : stop.after, () =>
+          world.runCommand(command, { ...options, onEvent }),
+        );
+        backups.unshift(await world.backUp());
+        for (const keyspace of restored) {
+          if (isDeleted) await client.keyspaces.delete(keyspace);
+          command = await world.restore(keyspace, {
+            backup: backups[age % backups.length],
+            rollback: !isDeleted,
+          });
+        }
+      }
+      if (typeof (await world.runCommand(command, options).catch(expectInconsistent)) !== 'number') return;
+      expect([await client.query('SELECT DISTINCT n FROM a'), await world.counters()]).toEqual([
+        [{ n: 24 }],
+        [24, 13],
+      ]);
+      completed++;
+    })(),
+  );
+  const between = {
+    stop: { isWithin: false, after: 1 },
+    restored: ['history', 'a', 'b'],
+    age: 0,
+    isDeleted: false,
+  };
+  await fc.assert(property, { numRuns: 20, examples: [[[between]]] });
+  expect(completed).toBeGreaterThan(5);
+});

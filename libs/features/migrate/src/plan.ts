@@ -151,7 +151,11 @@ export function planRun(
     if (reordering !== undefined) throw conflictError(reordering);
   }
   if (history.restoredAt > 0) checkKeyspaces(runs, records, history);
-  const writes = [...records.values()].filter((record) => record !== assessments.get(record.version)?.record);
+  // A record that a run continues is stored as it was judged, because the revision of its row can be that of a restore.
+  const running = new Set(runs.map(({ version }) => version));
+  const writes = [...records.values()].filter(
+    (record) => running.has(record.version) || record !== assessments.get(record.version)?.record,
+  );
   return { writes, marked, runs };
 }
 

@@ -63,7 +63,10 @@ export class Directory {
     });
   }
 
-  /** Runs `request` again if one of its internal keyspaces was missing, and nothing has been applied. */
+  /**
+   * Runs `request` once more if a keyspace was missing, and nothing has been applied. The cache cannot tell whether the request has used
+   * an outdated entry, because a concurrent one may have removed it.
+   */
   async retrying<R>(keyspaces: readonly (string | KeyspaceId)[], request: () => Promise<R>): Promise<R> {
     try {
       return await request();
@@ -74,9 +77,8 @@ export class Directory {
         'producers',
         ...keyspaces.map((keyspace) => `companion ${typeof keyspace} ${keyspace}`),
       ];
-      const wasCached = entries.some((entry) => this.#names.get(entry) !== undefined);
       for (const entry of entries) this.#names.delete(entry);
-      if (!wasCached || error.outcome !== 'not_applied') throw error;
+      if (error.outcome !== 'not_applied') throw error;
       return request();
     }
   }

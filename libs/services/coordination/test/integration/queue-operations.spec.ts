@@ -415,3 +415,14 @@ describe('cancelling and rescheduling in a transaction', () => {
         expect(await db.operation(id)).toMatchObject({ succeeded: true, revision: first[i].revision });
     }));
 });
+
+it('concurrent requests all find the queues of a keyspace that was created again', () =>
+  inCluster(async (db) => {
+    const queue = db.keyspace('shop').queue('jobs');
+    await db.keyspaces.create('shop');
+    await queue.enqueue(0);
+    await db.keyspaces.delete('shop');
+    await db.keyspaces.create('shop');
+    await Promise.all([1, 2, 3].map((body) => queue.enqueue(body, { deduplicationId: String(body) })));
+    expect(await queue.receive({ maxMessages: 10 })).toHaveLength(3);
+  }));

@@ -73,7 +73,7 @@ export class MemoryCluster {
       defer: (task: () => void) => void Promise.resolve().then(task),
     };
     this.#coordinator = new QueryCoordinator(transport as Transport, clock as unknown as Clock, {
-      schemas: { get: ({ keyspace }) => findSchema(keyspace), forget: () => false },
+      schemas: { get: ({ keyspace }) => findSchema(keyspace), forget: () => undefined },
     });
   }
 

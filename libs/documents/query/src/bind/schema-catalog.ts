@@ -32,8 +32,8 @@ export interface SchemaCatalog {
    * @throws HoldfastError
    */
   get(request: SchemaRequest): KeyspaceSchema | Promise<KeyspaceSchema>;
-  /** The name may belong to another keyspace by now. @returns whether a schema was cached for it */
-  forget(keyspace: SchemaRequest['keyspace']): boolean;
+  /** The name may belong to another keyspace by now. */
+  forget(keyspace: SchemaRequest['keyspace']): void;
 }
 
 export const NO_SCHEMA: KeyspaceSchema = { isTime: () => false, declares: () => false, allows: () => true };
@@ -67,12 +67,4 @@ export function findFieldError(
   if (field === undefined) return undefined;
   const path = formatPath(field.steps).slice(0, 200).toWellFormed();
   return new QueryError(text, field.at, `the schema of ${field.keyspace} allows no field ${path}`);
-}
-
-/** {@link SchemaCatalog.forget} for several keyspaces. @returns whether any schema was cached */
-export function forgetSchemas(
-  catalog: SchemaCatalog,
-  keyspaces: Iterable<SchemaRequest['keyspace']>,
-): boolean {
-  return Array.from(keyspaces, (keyspace) => catalog.forget(keyspace)).includes(true);
 }

@@ -36,7 +36,7 @@ function createCompiler(get: SchemaCatalog['get'] = () => NO_SCHEMA) {
     compiled.push(turn);
     return pureKernels.sha256(source);
   };
-  const compiler = new ConditionCompiler(inner, { get, forget: () => false }, { sha256 });
+  const compiler = new ConditionCompiler(inner, { get, forget: () => undefined }, { sha256 });
   const send = (operation: Operation) =>
     new Promise<number>(
       (resolve, failed) => void compiler.submit(operation, { done: () => resolve(turn), failed }, 0),

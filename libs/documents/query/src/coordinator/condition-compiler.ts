@@ -12,7 +12,7 @@ import {
 } from '@holdfast/transport';
 import { Condition, Consistency, FINGERPRINT_BYTES, HoldfastError, OpKind } from '@holdfast/wire';
 import { compileWithSchema, decodeFieldCondition, toConditionError } from '../bind/field-condition.ts';
-import { forgetSchemas, type KeyspaceSchema, NO_SCHEMA, type SchemaCatalog } from '../bind/schema-catalog.ts';
+import { type KeyspaceSchema, NO_SCHEMA, type SchemaCatalog } from '../bind/schema-catalog.ts';
 import { TEXT_STEPS } from '../language/token-stream.ts';
 
 type Keyspace = Operation['keyspace'];
@@ -104,11 +104,8 @@ class ConditionalWrite implements Ticket, OpSink {
     const code = error.outcome === 'not_applied' ? error.code : undefined;
     this.#sent = undefined;
     // A name can have passed to another keyspace since its schema was cached.
-    if (
-      code === 'HF_KEYSPACE_NOT_FOUND' &&
-      !this.#isRebound &&
-      forgetSchemas(this.#context.catalog, this.#keys.keys())
-    ) {
+    if (code === 'HF_KEYSPACE_NOT_FOUND' && !this.#isRebound) {
+      for (const keyspace of this.#keys.keys()) this.#context.catalog.forget(keyspace);
       this.#isRebound = true;
       return this.#begin();
     }

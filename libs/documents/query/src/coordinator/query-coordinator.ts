@@ -3,7 +3,7 @@ import type { Clock, KeyedMutex, KeyInterval } from '@holdfast/io';
 import { capture, createRetryMutex, revisionRefusal, type Transport } from '@holdfast/transport';
 import { Consistency, hasCode, HoldfastError } from '@holdfast/wire';
 import { type PinnedBindings, QueryRequestError } from '../bind/bindings.ts';
-import { forgetSchemas, type SchemaCatalog } from '../bind/schema-catalog.ts';
+import type { SchemaCatalog } from '../bind/schema-catalog.ts';
 import { isCompound, type PlannedStatement, planStatement } from '../change/plan-statement.ts';
 import { readFoundRows } from '../change/row-writes.ts';
 import { GroupMemory } from '../execute/group-memory.ts';
@@ -94,28 +94,17 @@ export class QueryCoordinator implements StatementRunner {
       const parsed = await parseRequest(request, this.#planningPacer);
       const run = (): Promise<StatementPage> => this.#page(request, parsed, cursor, endsAtMs);
       return await run().catch((error: unknown) => {
-        if (cursor === undefined && this.#hadOldKeyspace(error, parsed)) return run();
-        throw error;
+        const isMissing = hasCode(error, 'HF_KEYSPACE_NOT_FOUND') && error.outcome === 'not_applied';
+        if (!isMissing || cursor !== undefined || this.#schemas === undefined) throw error;
+        // A name can have passed to another keyspace since its schema was cached.
+        for (const { keyspace } of parsed.granted.values()) this.#schemas.forget(keyspace);
+        return run();
       });
     } catch (error) {
       // Work that ends at a limit has not been charged.
       if (error instanceof CostError) this.#planningPacer.charge(STEPS_MAX);
       throw toApiError(error);
     }
-  }
-
-  /** A name can have passed to another keyspace since its schema was cached. */
-  #hadOldKeyspace(error: unknown, { granted }: ParsedRequest): boolean {
-    if (
-      this.#schemas === undefined ||
-      !hasCode(error, 'HF_KEYSPACE_NOT_FOUND') ||
-      error.outcome !== 'not_applied'
-    )
-      return false;
-    return forgetSchemas(
-      this.#schemas,
-      Array.from(granted.values(), ({ keyspace }) => keyspace),
-    );
   }
 
   async #page(

@@ -203,3 +203,16 @@ it.each(['index', 'feed'])(
       expect([...outcomes]).toEqual(['fulfilled,rejected', 'rejected,fulfilled']);
     }),
 );
+
+it.each<[string, (db: Client, key: string) => PromiseLike<unknown>]>([
+  ['statements', (db, key) => db.query('DELETE FROM t WHERE _key = $1 AND n = 0', [key])],
+  ['conditions', (db, key) => db.keyspace('t').delete(key, { where: 'n = 0' })],
+])('concurrent %s all reach a keyspace that was created again', FULL_SCALE_ONLY, (_, remove) =>
+  withRows(async (db, admin) => {
+    await remove(db, 'a');
+    await admin.keyspaces.delete('t');
+    await createRows(admin);
+    await Promise.all(['a', 'b', 'c'].map((key) => remove(db, key)));
+    expect(await listKeys(db)).toBe('');
+  }),
+);

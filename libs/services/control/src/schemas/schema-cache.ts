@@ -122,13 +122,11 @@ export class SchemaCache implements SchemaCatalog {
     }
   }
 
-  forget(keyspace: SchemaRequest['keyspace']): boolean {
-    return READ_LEVELS.map((level) => {
+  forget(keyspace: SchemaRequest['keyspace']): void {
+    for (const level of READ_LEVELS) {
       const name = toEntryName(keyspace, level);
-      const wasKnown = this.#entries.get(name)?.known !== undefined;
-      if (wasKnown) this.#entries.delete(name);
-      return wasKnown;
-    }).includes(true);
+      if (this.#entries.get(name)?.known !== undefined) this.#entries.delete(name);
+    }
   }
 
   /** This client has changed a schema, so its next statement is checked against that. */

@@ -1,4 +1,5 @@
 import { nodeId } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { jointVote, majorityReached, quorumReached, type Tracked } from './quorum.ts';
@@ -41,7 +42,7 @@ describe('quorum arithmetic', () => {
         const joint = quorumReached(voters.map(tracked), outgoing.map(tracked), 'match');
         expect(joint).toBe(Math.min(bruteReached(voters), bruteReached(outgoing)));
       }),
-      { numRuns: 2000 },
+      { numRuns: scaled(2000) },
     );
   });
 
@@ -57,7 +58,7 @@ describe('quorum arithmetic', () => {
           a === 'won' && b === 'won' ? 'won' : a === 'lost' || b === 'lost' ? 'lost' : 'pending';
         expect(jointVote(voters.map(nodeId), outgoing.map(nodeId), map)).toBe(expected);
       }),
-      { numRuns: 3000 },
+      { numRuns: scaled(3000) },
     );
   });
 });

@@ -1,4 +1,5 @@
 import { compareBytes } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { storedKey, storedKeyEnd } from './stored-key.ts';
@@ -15,7 +16,7 @@ describe('storedKey', () => {
         expect(Math.sign(compareBytes(x, y))).toBe(Math.sign(compareBytes(a, b)));
         expect(x.subarray(0, storedKeyEnd(x, 0, x.length))).toEqual(a);
       }),
-      { numRuns: 1_000 },
+      { numRuns: scaled(1_000) },
     );
   });
 
@@ -25,7 +26,7 @@ describe('storedKey', () => {
         const behind = compareBytes(storedKey(b), storedKey(a, 1)) >= 0;
         expect(behind).toBe(compareBytes(b, a) > 0);
       }),
-      { numRuns: 1_000 },
+      { numRuns: scaled(1_000) },
     );
   });
 });

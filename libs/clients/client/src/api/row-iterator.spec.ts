@@ -1,3 +1,4 @@
+import { scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RowIterator, type RowSource } from './row-iterator.ts';
@@ -65,7 +66,7 @@ describe('RowIterator', () => {
         const expected = await outcomes(generated(new Pages(pages)), script);
         expect(await outcomes(new RowIterator(new Pages(pages)), script)).toEqual(expected);
       }),
-      { numRuns: 500 },
+      { numRuns: scaled(500) },
     );
   });
 

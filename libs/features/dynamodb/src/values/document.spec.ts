@@ -1,5 +1,5 @@
 import { Prng, randomInteger, utf8 } from '@holdfast/io';
-import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
+import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
 import { VALUE_BYTES_MAX } from '@holdfast/wire';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
@@ -13,7 +13,7 @@ it('returns every item unchanged, also when it is packed', () => {
     fc.property(ITEMS, fc.constantFrom(0, VALUE_BYTES_MAX), (item, bytesMax) =>
       isSameItem(item, decodeItem(encodeItem(item, bytesMax)) as Item),
     ),
-    { numRuns: 500 },
+    { numRuns: scaled(500) },
   );
 });
 

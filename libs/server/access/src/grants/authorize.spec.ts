@@ -1,4 +1,5 @@
 import { compareBytes, utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { authorize, grantedKeyspace, grantedSpans, type Span, WHOLE_KEYSPACE } from './authorize.ts';
@@ -136,7 +137,7 @@ describe('authorize, over all short keys', () => {
         if (whole) expect(each && first).toBe(true);
         if (!whole && start !== '') expect(each && first).toBe(false);
       }),
-      { numRuns: 2000 },
+      { numRuns: scaled(2000) },
     );
   });
 

@@ -6,7 +6,7 @@ import { Tree } from '../tree/tree.ts';
 
 it('closes no table under a read, whenever that read begins during an eviction', async () => {
   const disk = new SimDisk({ seed: 1, map: 'none' });
-  const options = { openTablesMax: 2, blockBytes: 256, manualCompaction: true };
+  const options = { openTablesMax: 2, blockBytes: 256, memtableBytes: 65_536, manualCompaction: true };
   const written = await Tree.open({ disk, directory: '/tree', options });
   for (const [revision, table] of ['a', 'b', 'c'].entries()) {
     const batch = new WriteBatch();

@@ -1,5 +1,6 @@
 import { pureKernels, utf8, toDataView } from '@holdfast/io';
 import { SimDisk } from '@holdfast/sim';
+import { scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CorruptionError } from '../errors.ts';
@@ -35,7 +36,7 @@ describe('whatever the bytes of a log are', () => {
           expect(readRecord(pureKernels, bytes, toDataView(bytes), 1, at & ~7)).toBeUndefined();
         },
       ),
-      { numRuns: 3_000 },
+      { numRuns: scaled(3_000) },
     );
   });
 
@@ -64,7 +65,7 @@ describe('whatever the bytes of a log are', () => {
         }
         for (const [i, record] of found.entries()) expect(record).toBe(`record ${i} ${'x'.repeat(i * 7)}`);
       }),
-      { numRuns: 300 },
+      { numRuns: scaled(300) },
     );
   });
 });

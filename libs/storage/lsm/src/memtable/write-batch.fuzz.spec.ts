@@ -1,4 +1,5 @@
 import { utf8 } from '@holdfast/io';
+import { scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Arena } from './arena.ts';
@@ -32,7 +33,7 @@ it('a batch is decoded whole or refused, and what was decoded can be applied', (
       expect(batch.encoded()).toEqual(records);
       new Memtable(new Arena(4_096)).apply(batch, new Map());
     }),
-    { numRuns: 5_000 },
+    { numRuns: scaled(5_000) },
   );
-  expect(refused).toBeGreaterThan(1_000);
+  expect(refused).toBeGreaterThan(scaled(1_000));
 });

@@ -1,5 +1,6 @@
 import { decodeUtf8, utf8 } from '@holdfast/io';
 import { SimDisk } from '@holdfast/sim';
+import { scaled } from '@holdfast/io/test-scale';
 import { describe, expect, it } from 'vitest';
 import { WriteBatch } from '../memtable/write-batch.ts';
 import type { Reads } from '../tree/snapshot.ts';
@@ -60,7 +61,7 @@ async function scan(reads: Reads, options: CursorOptions): Promise<{ found: stri
   return { found, count: cursor.reads };
 }
 
-describe.each([1, 100, 1000])('with %i versions of each row', (versions) => {
+describe.each([1, 100, scaled(1000)])('with %i versions of each row', (versions) => {
   it('a scan reads what it returns: in memory, beside later writes, and after a restart', async () => {
     const disk = new SimDisk({ seed: 1 });
     let tree = await open(disk);

@@ -21,6 +21,8 @@ const DEFAULTS: StoreClusterOptions = {
   driftMax: 0,
   skewMsMax: 0,
   settings: {},
+  // V8 counts unused capacity too, and collects garbage for each memtable of the default size.
+  tree: { memtableBytes: 4 * 2 ** 20 },
 };
 
 /** The {@link Cluster} of simulated machines, with a scheduler of its own. It has no faults except those that a test causes. */

@@ -1,3 +1,4 @@
+import { scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Timed, TimerWheel, WHEEL_STEP_MS } from './timer-wheel.ts';
@@ -55,7 +56,7 @@ describe('TimerWheel', () => {
             expect(nextMs).toBeLessThanOrEqual(Math.max(dueMs, nowMs) + 2 * WHEEL_STEP_MS);
         }
       }),
-      { numRuns: 500 },
+      { numRuns: scaled(500) },
     );
   });
 

@@ -1,5 +1,6 @@
 import { compareBytes, type KeyspaceId, type NodeId, rangeId, utf8 } from '@holdfast/io';
 import { boundInKeyspace, rangeKey, type RangeEntry } from '@holdfast/transport';
+import { scaled } from '@holdfast/io/test-scale';
 import fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { clipScan, RangeMap, withChanges } from './range-map.ts';
@@ -50,7 +51,7 @@ describe('RangeMap.find', () => {
         const map = mapOf(edges, missing);
         expect(map.find(id, bytes)).toBe(map.ranges.findIndex((entry) => contains(entry, id, bytes)));
       }),
-      { numRuns: 2000 },
+      { numRuns: scaled(2000) },
     );
   });
 

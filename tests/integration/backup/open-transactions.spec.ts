@@ -6,6 +6,7 @@ import { SimDisk } from '@holdfast/sim';
 import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
 import { OpKind } from '@holdfast/wire';
 import { expect, it } from 'vitest';
+import { SingleNode } from '../../framework/single-node.ts';
 
 interface Row {
   readonly id: number;
@@ -19,15 +20,17 @@ const select =
   async (tx) =>
     (await tx.query<Row>(text))[0];
 
-// The restored rows are written before the switch, so they are older than the snapshots of the last transactions before it.
-it.each<[string, Read]>([
+const READS: [string, Read][] = [
   ['a get', async (tx, rows) => (await tx.in(rows).get('k'))?.value],
   ['a scan', async (tx, rows) => (await Array.fromAsync(tx.in(rows).scan()))[0].value],
   ['a query by key', select("SELECT state FROM t WHERE _key = 'k'")],
   ['a query by index', select('SELECT state FROM t WHERE id = 1')],
   ['an aggregate', select('SELECT MAX(state) AS state FROM t')],
   ['an update', select("UPDATE t SET id = 1 WHERE _key = 'k' RETURNING state")],
-])(
+];
+
+// The restored rows are written before the switch, so they are older than the snapshots of the last transactions before it.
+it.each(READS)(
   'a transaction does not commit after a rollback has replaced what %s has read',
   FULL_SCALE_ONLY,
   async (_, read) => {
@@ -119,5 +122,37 @@ it(
       }
     };
     await world.settle(run(), 600_000);
+  },
+);
+
+it.each(READS)(
+  'a transaction does not commit after a return to a copy of the disk has lost what %s has read',
+  FULL_SCALE_ONLY,
+  async (_, read) => {
+    const cluster = new SingleNode();
+    const client = cluster.connect();
+    const [rows, copies] = [client.keyspace<Row>('t'), client.keyspace<string>('default')];
+    await cluster.run(async () => {
+      let node = await cluster.open();
+      await client.keyspaces.create('t');
+      await client.query('CREATE INDEX id ON t (id)');
+      await rows.set('k', { id: 1, state: 'kept' });
+      await node.stop();
+      const files = await cluster.read();
+      node = await cluster.open();
+      await rows.set('k', { id: 1, state: 'lost' });
+
+      const seen: string[] = [];
+      await client.transaction(async (tx) => {
+        const { state } = (await read(tx, rows))!;
+        tx.in(copies).set('copy', state);
+        if (seen.push(state) > 1) return;
+        await node.stop();
+        await cluster.revert(files);
+        node = await cluster.open();
+      });
+      expect(seen).toEqual(['lost', 'kept']);
+      expect((await copies.get('copy'))?.value).toBe('kept');
+    });
   },
 );

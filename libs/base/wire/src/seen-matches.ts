@@ -1,4 +1,4 @@
-import { concatBytes, type KeyInterval, loadU32, storeU32 } from '@holdfast/io';
+import { concatBytes, type KeyInterval, loadU32, loadU53, storeU32, storeU53 } from '@holdfast/io';
 import { ProtocolError } from './holdfast-error.ts';
 import { KEY_BYTES_MAX } from './limits.ts';
 
@@ -22,7 +22,7 @@ export interface ReadSpan extends KeyInterval {
  * rows have matched then, too, so they are the same ones. This needs no old versions (ADR 0129).
  *
  * ```
- * u32 keyspace | u32 count | u32 reads | end key | filter | span | span | …
+ * u32 keyspace | u32 count | u32 reads | u64 newest revision | end key | filter | span | span | …
  * span: u32 index + 1, or 0 for rows | start | end              each byte string follows its length, a u32
  * ```
  */
@@ -33,6 +33,11 @@ export interface SeenMatches {
   readonly count: number;
   /** The work of counting them, in the unit of {@link TRANSACTION_READS_MAX}. */
   readonly reads: number;
+  /**
+   * The highest revision of the matching rows; 0 without any. The check requires the same one, because a cluster that has lost its
+   * latest writes can have as many rows, in older versions.
+   */
+  readonly newestRevision: number;
   /** After the last key that the statement can find in the range; empty = the end of the keyspace. */
   readonly endKey: Uint8Array;
   /** The statement whose condition the rows match, as `libs/documents/expression` encodes it; empty = all rows match. */
@@ -44,6 +49,7 @@ export function encodeSeenMatches({
   keyspace,
   count,
   reads,
+  newestRevision,
   endKey,
   filter,
   spans,
@@ -54,10 +60,13 @@ export function encodeSeenMatches({
     return bytes;
   };
   const sized = (bytes: Uint8Array): Uint8Array[] => [number(bytes.length), bytes];
+  const revision = new Uint8Array(8);
+  storeU53(revision, 0, newestRevision);
   return concatBytes([
     number(keyspace),
     number(count),
     number(reads),
+    revision,
     ...sized(endKey),
     ...sized(filter),
     ...spans.flatMap(({ index = -1, start, end }) => [number(index + 1), ...sized(start), ...sized(end)]),
@@ -74,12 +83,13 @@ export function readSeenMatches(bytes: Uint8Array): SeenMatches {
   };
   const number = (): number => loadU32(bytes, take(4));
   const sized = (): Uint8Array => bytes.subarray(take(number()), at);
-  const [keyspace, count, reads, endKey, filter] = [number(), number(), number(), sized(), sized()];
+  const [keyspace, count, reads] = [number(), number(), number()];
+  const [newestRevision, endKey, filter] = [loadU53(bytes, take(8)), sized(), sized()];
   if (endKey.length > KEY_BYTES_MAX + 1) throw new ProtocolError('malformed', 'the end of a check');
   const spans: ReadSpan[] = [];
   while (at < bytes.length) {
     const index = number();
     spans.push({ index: index === 0 ? undefined : index - 1, start: sized(), end: sized() });
   }
-  return { keyspace, count, reads, endKey, filter, spans };
+  return { keyspace, count, reads, newestRevision, endKey, filter, spans };
 }

@@ -239,7 +239,7 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
       '[6,[],["constant",0]]',
     ].map((text) => condition(text, ['0'])),
     statement('[6,[],[]]', ['0']),
-    readCheck('[', 1),
+    readCheck('[', 1, { newestRevision: 10 }),
   ],
   assignments: [
     put(DOCUMENTS),
@@ -290,6 +290,7 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
     ...createIndex(1, ['+t::timestamptz']),
     readCheck('t = u', 4, { index: 1 }),
     readCheck('t = u', 4, { keyspace: 99 }),
+    readCheck('t = u', 4, { newestRevision: 15 }),
   ],
   'merge patches': [
     put(DOCUMENTS),
@@ -330,7 +331,7 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
   'limits of work': [
     put([90, 200].map((length) => JSON.stringify({ a: 'x'.repeat(length) }))),
     condition(`${EXPLOSION} IS NOT NULL`, ['0', '1']),
-    readCheck(`a IS NOT NULL AND ${EXPLOSION} IS NULL`, 1, { reads: 1000 }),
+    readCheck(`a IS NOT NULL AND ${EXPLOSION} IS NULL`, 1, { reads: 1000, newestRevision: 11 }),
     statement(`UPDATE k SET a = ${EXPLOSION} WHERE TRUE`, ['1']),
     patch(
       JSON.stringify(Array.from({ length: 13 }, (_, i) => ({ op: 'copy', from: '', path: `/${i}` }))),

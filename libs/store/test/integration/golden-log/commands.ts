@@ -166,13 +166,20 @@ function computeGuard(change: Change, key: string, bytes: Uint8Array): Uint8Arra
   return toGuard(order.of(view));
 }
 
-/** A transaction that requires a condition to select `count` rows, none of which is newer than the revision. */
+/** A transaction that requires a condition to select `count` rows, none of which is newer than the revision. The defaults fit `t = u`. */
 export function readCheck(
   text: string,
   count: number,
-  options: { revision?: number; index?: number; firstKey?: string; reads?: number; keyspace?: number } = {},
+  options: {
+    revision?: number;
+    index?: number;
+    firstKey?: string;
+    reads?: number;
+    keyspace?: number;
+    newestRevision?: number;
+  } = {},
 ): Command {
-  const { revision = 100, index, firstKey, reads = 10, keyspace = KEYSPACE } = options;
+  const { revision = 100, index, firstKey, reads = 10, keyspace = KEYSPACE, newestRevision = 14 } = options;
   return [
     `${count} rows have ${text} ${JSON.stringify(options)}`,
     (command) => {
@@ -184,7 +191,7 @@ export function readCheck(
         utf8(firstKey ?? ''),
         ConditionKind.sameMatches,
         revision,
-        encodeSeenMatches({ keyspace, count, reads, endKey: EMPTY_BYTES, filter, spans }),
+        encodeSeenMatches({ keyspace, count, reads, newestRevision, endKey: EMPTY_BYTES, filter, spans }),
       );
       command.increment(KEYSPACE + 1, utf8('commits'), 1);
     },

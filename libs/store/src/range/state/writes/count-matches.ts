@@ -62,11 +62,11 @@ export class MatchCounter {
   async count(
     check: CountedCheck,
     { revisionMax, readsMax }: CountLimits,
-  ): Promise<Pick<SeenMatches, 'count' | 'reads'> | undefined> {
+  ): Promise<Pick<SeenMatches, 'count' | 'reads' | 'newestRevision'> | undefined> {
     const { nowMs, pacing } = this.#rows;
     const filter = new RowFilter(check.filter);
     pacing.charge(filter.steps);
-    let [count, reads] = [0, 0];
+    let [count, reads, newestRevision] = [0, 0, 0];
     const visit: Visit = (key, found, entries) => {
       pacing.charge(READ_STEPS);
       const row = found && toRow(key, found);
@@ -75,7 +75,10 @@ export class MatchCounter {
       const isMatch = filter.accepts(row);
       pacing.charge(filter.steps - before);
       reads += 1 + entries + (row.end >>> READ_BYTES_SHIFT) + ((filter.steps - before) >>> READ_STEPS_SHIFT);
-      if (isMatch) count++;
+      if (isMatch) {
+        count++;
+        newestRevision = Math.max(newestRevision, row.revision);
+      }
       return reads <= readsMax && !(isMatch && row.revision > revisionMax);
     };
     for (const span of check.spans) {
@@ -87,7 +90,7 @@ export class MatchCounter {
       pacing.charge(READ_STEPS);
       if (pacing.isOver) await pacing.wait();
     }
-    return { count, reads };
+    return { count, reads, newestRevision };
   }
 
   async #visitRows({ bounds }: CountedCheck, { start, end }: ReadSpan, visit: Visit): Promise<boolean> {

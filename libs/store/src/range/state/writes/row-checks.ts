@@ -49,7 +49,8 @@ async function findSameMatches(state: ComparedState, checks: readonly Step[]): P
   for (const seen of all) {
     if (seen.keyspace !== decodeKeyspaceId(seen.check.key)) continue;
     const limits = { revisionMax: seen.check.conditionRevision, readsMax: 2 * seen.reads + SPARE_READS };
-    if ((await counter.count(seen, limits))?.count === seen.count) same.add(seen.check);
+    const found = await counter.count(seen, limits);
+    if (found?.count === seen.count && found.newestRevision === seen.newestRevision) same.add(seen.check);
   }
   return same;
 }

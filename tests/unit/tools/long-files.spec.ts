@@ -1,11 +1,12 @@
-import { mkdirSync, mkdtempSync, writeFileSync } from 'node:fs';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished } from 'vitest';
 import { longFiles } from '../../../tools/stages/long-files.ts';
 
 it('lists sources longer than 500 lines, longest first, without generated ones', () => {
   const root = mkdtempSync(join(tmpdir(), 'holdfast-lines-'));
+  onTestFinished(() => rmSync(root, { recursive: true }));
   const write = (folder: string, name: string, lines: number): void => {
     mkdirSync(join(root, folder), { recursive: true });
     writeFileSync(join(root, folder, name), '\n'.repeat(lines));

@@ -257,6 +257,17 @@ async def test_a_dataclass_is_the_type_of_values_rows_and_messages(db: AsyncClie
         _ = (await orders.scan().all())[0].value
 
 
+async def test_a_large_feed_event_is_listed_without_its_values(keys: Keys) -> None:
+    await keys.feeds.put("f", queue="changes")
+    await keys.set("a", ["x" * 70_000])
+    changes = keys.queue("changes", FeedEvent[list[str]])
+    (received,) = await changes.receive(wait_ms=PATIENCE_MS)
+    assert received.body.new and not received.body.values_omitted
+    await received.retry(delay_ms=PATIENCE_MS)
+    (listed,) = [each.body async for each in changes.messages("delayed")]
+    assert (listed.key, listed.new, listed.values_omitted) == ("a", None, True)
+
+
 async def test_a_pydantic_model_is_the_type_of_values_and_rows(db: AsyncClient, keys: Keys) -> None:
     invoices = db.keyspace(keys.name, Invoice)
     await db.schemas.set(keys.name, Invoice)

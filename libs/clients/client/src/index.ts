@@ -40,7 +40,7 @@ export { Client } from './api/client.ts';
 export { bytes, type Codec, json, type JsonOptions, text } from './api/codec.ts';
 export type { Election, Leader } from './api/coordination/election.ts';
 export type { Lease } from './api/coordination/lease.ts';
-export type { FeedEvent, Feeds, FeedValue, NewFeed } from './api/coordination/feeds.ts';
+export type { FeedEvent, Feeds, FeedValue, ListedBody, NewFeed } from './api/coordination/feeds.ts';
 export type { HoldOptions, Lock, LockOptions } from './api/coordination/lock.ts';
 export type { Message, RetryOptions, StoredMessage } from './api/coordination/message.ts';
 export type {

@@ -365,6 +365,8 @@ class FeedEvent(Generic[T]):
     """In place of a `key` that is not text."""
     matches: bool | None = None
     """Whether the new value matches the condition of the feed, if that has one."""
+    values_omitted: bool = False
+    """Whether `old` and `new` are left out, which a listing does for an event above 64 KiB."""
 
 
 @dataclass(frozen=True)

@@ -2,6 +2,7 @@
 import { expectTypeOf, it } from 'vitest';
 import type { Atomic, AtomicSteps } from './atomic.ts';
 import type { FeedEvent, FeedValue } from './coordination/feeds.ts';
+import type { Queue } from './coordination/queue.ts';
 import type { Transaction } from './interaction.ts';
 import type { CompareOptions, PerCall } from './options.ts';
 import type { MergePatch } from './patch.ts';
@@ -40,6 +41,15 @@ it('narrows a feed event by its type', () => {
   expectTypeOf<Event<'put' | 'existing'>['new']>().toEqualTypeOf<FeedValue<Visit>>();
   expectTypeOf<Event<'delete' | 'expire'>['old']>().toEqualTypeOf<FeedValue<Visit>>();
   expectTypeOf<Event<'delete' | 'expire'>['new']>().toBeNull();
+});
+
+it('does not promise the values of a listed feed event', () => {
+  type Listed<T> =
+    ReturnType<Queue<T>['messages']> extends AsyncIterable<{ body: infer Body }> ? Body : never;
+  expectTypeOf<Extract<Listed<FeedEvent<Visit>>, { type: 'put' }>['new']>().toEqualTypeOf<
+    FeedValue<Visit> | undefined
+  >();
+  expectTypeOf<Listed<Visit>>().toEqualTypeOf<Visit>();
 });
 
 it('requires exactly one condition of a compareAndSet', () => {

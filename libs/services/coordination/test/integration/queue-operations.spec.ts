@@ -1,5 +1,5 @@
 /// <reference lib="esnext.array" />
-import type { MessageState, Queue } from '@holdfast/client';
+import type { ListedBody, MessageState, Queue } from '@holdfast/client';
 import { Coordinator } from '@holdfast/coordination';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { inCluster } from '@holdfast/sim/testing/coordination-cluster';
@@ -11,7 +11,7 @@ const EMPTY = { waiting: 0, ready: 0, delayed: 0, blocked: 0, inFlight: 0, dead:
 
 const range = (length: number, first = 0): number[] => Array.from({ length }, (_, i) => first + i);
 
-async function list<T>(queue: Queue<T>, state: MessageState): Promise<T[]> {
+async function list<T>(queue: Queue<T>, state: MessageState): Promise<ListedBody<T>[]> {
   return (await Array.fromAsync(queue.messages(state))).map(({ body }) => body);
 }
 

@@ -32,6 +32,17 @@ export type FeedEvent<T = unknown> = FeedChange &
     | { readonly type: 'expire'; readonly old: FeedValue<T>; readonly new: null }
   );
 
+/** The body of a listed message. A listing omits the values of a {@link FeedEvent} above 64 KiB; other bodies are complete. */
+export type ListedBody<T> = T extends FeedEvent
+  ?
+      | (T & { readonly values_omitted?: undefined })
+      | (Omit<T, 'old' | 'new'> & {
+          readonly values_omitted: true;
+          readonly old?: undefined;
+          readonly new?: undefined;
+        })
+  : T;
+
 /** The members of every {@link FeedEvent}. */
 interface FeedChange {
   readonly keyspace: string;

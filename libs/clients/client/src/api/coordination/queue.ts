@@ -17,6 +17,7 @@ import type { Codec } from '../codec.ts';
 import { idempotencyKeyBytes } from '../idempotency-key.ts';
 import type { WriteCallOptions } from '../options.ts';
 import { defineDecoded, toJsonText } from './json-text.ts';
+import type { ListedBody } from './feeds.ts';
 import { Message, type StoredMessage } from './message.ts';
 import { POLL_MS, type Session } from './session.ts';
 import { type MessageHandler, Worker, type WorkOptions } from './worker.ts';
@@ -142,7 +143,7 @@ export class Queue<T> {
   async *messages(
     state: MessageState,
     options: CallOptions = {},
-  ): AsyncGenerator<StoredMessage<T> & Pick<ListedMessage, 'dueAtMs'>, void, undefined> {
+  ): AsyncGenerator<StoredMessage<ListedBody<T>> & Pick<ListedMessage, 'dueAtMs'>, void, undefined> {
     let cursor: string | undefined;
     do {
       const page: MessagePage = await this.#session.coordination.listMessages(
@@ -151,7 +152,7 @@ export class Queue<T> {
       );
       for (const { body, ...message } of page.messages) {
         defineDecoded(message, 'body', this.#codec, body);
-        yield message as typeof message & { readonly body: T };
+        yield message as typeof message & { readonly body: ListedBody<T> };
       }
       ({ cursor } = page);
     } while (cursor !== undefined);

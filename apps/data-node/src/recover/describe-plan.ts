@@ -9,7 +9,7 @@ export function describePlan(plan: RecoveryPlan): string {
     `Surviving nodes: ${survivors.join(', ')}`,
     `Nodes that are given up for good: ${lostNodes.join(', ') || 'none'}`,
     ...(plan.isStale
-      ? [describeDamage(survivors[0], 'lacks `log` or `leaderless`, or is an outdated copy')]
+      ? [describeDamage(survivors[0], 'lacks `log` or `leaderless`, or counts as an outdated copy')]
       : []),
     ...plan.oldTrees.map((node) =>
       describeDamage(

@@ -36,7 +36,7 @@ export interface RecoveryPlan extends UnsafeRecovery {
   /** Those of `ranges`, and of an earlier run after which the nodes were not started. In the order of their keys. */
   readonly losses: readonly RangeLoss[];
   readonly keyspaces: readonly KeyspaceReport[];
-  /** The only survivor is an older or incomplete copy, so any keyspace can have lost writes. */
+  /** The only survivor counts as an older or incomplete copy, so any keyspace can have lost writes. */
   readonly isStale: boolean;
   /** Survivors whose tree is an older copy. */
   readonly oldTrees: readonly NodeId[];
@@ -57,14 +57,15 @@ export function planRecovery(reports: readonly DiskReport[]): RecoveryPlan {
   const disks = reports.toSorted((a, b) => a.node - b.node);
   checkDisks(disks);
   const survivors = disks.map(({ node }) => node);
-  const { isStale } = disks[0];
+  const latest = disks.reduce((a, b) => (b.membersRevision > a.membersRevision ? b : a));
+  // The only member has no peer that could detect an outdated copy, and no other reason for a recovery.
+  const isStale = disks[0].isStale || latest.members.length === 1;
   // A stale disk has forgotten writes that it has acknowledged, so it does not count for a majority.
   const replicas = disks.flatMap(({ node, replicas: own }) =>
     own.map((replica): Replica => ({ ...replica, node, isComplete: replica.isComplete && !isStale })),
   );
   if (!replicas.some(({ range }) => range === META_RANGE))
     throw new RecoveryError('no disk has the records of the cluster: restore a backup into a new cluster');
-  const latest = disks.reduce((a, b) => (b.membersRevision > a.membersRevision ? b : a));
   const stranger = survivors.find((node) => !latest.members.includes(node));
   if (stranger !== undefined)
     throw new RecoveryError(`node ${stranger} is not a member of the cluster: leave its directory out`);

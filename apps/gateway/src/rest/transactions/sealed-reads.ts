@@ -86,7 +86,7 @@ export class SealedReads {
       return this.#cipher.open(scope, sealed);
     } catch (cause) {
       const detail =
-        'reads and evaluated steps must be those that a statement of this tenant has returned, unchanged';
+        'reads and evaluated steps must be those that this cluster has returned for a statement of this tenant, unchanged';
       throw new HoldfastError('HF_BAD_REQUEST', { detail, cause });
     }
   }

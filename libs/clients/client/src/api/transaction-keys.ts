@@ -61,11 +61,10 @@ export class TransactionKeys<T> {
     const read = { ...this.#requests.get(bytes, {}, revision), deadlineMs: attempt.deadlineMs };
     // Before the value is decoded: a function that catches that error has also read the key.
     const record: typeof map = (result, operation) => {
-      attempt.reads.set(this.#formatName(bytes), {
-        keyspace,
-        key: bytes,
-        revision: result.found ? result.revision : 0,
-      });
+      const name = this.#formatName(bytes);
+      // A later read differs if the cluster has lost writes meanwhile, and must not replace the check of the first one.
+      if (!attempt.reads.has(name))
+        attempt.reads.set(name, { keyspace, key: bytes, revision: result.found ? result.revision : 0 });
       return map(result, operation);
     };
     return execute(attempt.transport, read, record, attempt.signal).catch(attempt.abort);

@@ -261,7 +261,8 @@ class Transaction:
         except HoldfastError as error:
             self._failure = self._failure or error
             raise
-        self._reads[name] = 0 if item is None else item.revision
+        # A later read differs if the cluster has lost writes, and must not replace the check of the first.
+        self._reads.setdefault(name, 0 if item is None else item.revision)
         # A task begins later than it is created, so the statement can precede this call in the program.
         if begun != self._begun_exclusive:
             raise bad_request(_OVERLAP)
@@ -305,8 +306,13 @@ class Transaction:
             interval = present(
                 start_base64url=encode_key(start) or None, end_base64url=encode_key(stop) or None
             )
-            count = {"query": f'SELECT COUNT(*) FROM "{keyspace.name}"'}
-            self._run(count, [], interval)
+            text = f'SELECT COUNT(*) AS n, MAX(t._revision) AS newest FROM "{keyspace.name}" AS t'
+            counted, _ = self._run({"query": text}, [], interval)
+            newest = max((row.revision for row in page.rows), default=None)
+            # They differ only if the cluster has lost writes between the two requests.
+            if counted["rows"] != [{"n": len(page.rows), "newest": newest}]:
+                self._failure = HoldfastError("HF_CONFLICT", "the rows of a scan have changed")
+                raise self._failure
             return page.rows, None if is_last or left == 0 else (stop, left)
 
         return Rows(load, (first, None if limit is None else positive("limit", limit)))

@@ -1,6 +1,6 @@
 import type { Revision } from '@holdfast/io';
 import type { StatementPage, StatementRequest, StatementRunner, TransactionState } from '@holdfast/query';
-import { badRequest } from '@holdfast/wire';
+import { badRequest, HoldfastError } from '@holdfast/wire';
 import { type Attempt, type ReadInterval, readName } from '../attempt.ts';
 import { writes as isWriting } from './query.ts';
 
@@ -51,13 +51,20 @@ export class TransactionStatements {
     };
   }
 
-  /** Replaces the intervals of scans by statements that read them, for a client that does not know the ranges. */
+  /**
+   * Replaces the intervals of scans by statements that read them, for a client that does not know the ranges.
+   *
+   * @throws HoldfastError `HF_CONFLICT` if a statement finds other rows than its scan, because the cluster has lost writes since
+   */
   async readIntervals(): Promise<void> {
-    const read = ({ keyspace, start, end }: ReadInterval): Promise<unknown> =>
-      this.#read(
-        { text: `SELECT COUNT(*) FROM "${keyspace.replaceAll('"', '""')}"`, parameters: [] },
-        { writes: [], interval: { start, end } },
-      );
+    const read = async ({ keyspace, start, end, rows }: ReadInterval): Promise<void> => {
+      const [count, newest] = [rows.length, rows.reduce((most, row) => Math.max(most, row.revision), 0)];
+      const text = `SELECT COUNT(*) AS n, MAX(t._revision) AS newest FROM "${keyspace.replaceAll('"', '""')}" AS t`;
+      const page = await this.#read({ text, parameters: [] }, { writes: [], interval: { start, end } });
+      const found = JSON.parse(page.rows[0]) as { readonly n: number; readonly newest: number | null };
+      if (found.n !== count || (found.newest ?? 0) !== newest)
+        throw new HoldfastError('HF_CONFLICT', { detail: 'the rows of a scan have changed' });
+    };
     await Promise.all(this.#attempt.intervals.splice(0).map(read));
   }
 

@@ -18,8 +18,7 @@ const SERVERS = ['page', 'bundles'];
 const INSTALL: Lane = { phase: 0, lane: 'install' };
 const BUILD: Lane = { phase: 0, lane: 'build' };
 const STATIC: Lane = { phase: 0, lane: 'static' };
-/** The integration tests take longer and often wait, so they have the priority. */
-const QUICK_COMPUTE: Lane = { phase: 1, lane: 'compute', needs: SERVERS, isBackground: true };
+const QUICK_COMPUTE: Lane = { phase: 1, lane: 'compute', needs: SERVERS };
 const QUICK_PROCESSES: Lane = { phase: 1, lane: 'processes', needs: SERVERS };
 /** Tests with real processes often wait. */
 const PROCESSES: Lane = { phase: 2, lane: 'processes', needs: ['types', ...SERVERS] };

@@ -341,6 +341,17 @@ async def test_a_transaction_runs_again_if_a_scanned_interval_changes(db: AsyncC
     assert seen == [[1, 3], [1, 2, 3]]
 
 
+async def test_the_pages_of_a_transaction_can_end_at_the_longest_keys(db: AsyncClient, keys: Keys) -> None:
+    for value, key in enumerate([b"a" * 4096, b"a" * 4095 + b"b", b"\xff" * 4096]):
+        await keys.set(key, value)
+
+    async def read(tx: AsyncTransaction) -> list[object]:
+        assert [row async for row in tx.scan(keys, prefix="absent")] == []
+        return [row.value async for row in tx.scan(keys, limit=3, page_size=1)]
+
+    assert await db.transaction(read) == [0, 1, 2]
+
+
 async def test_options_of_reads_and_writes(db: AsyncClient, keys: Keys) -> None:
     async with keys.watch(key="a", progress=True) as watch:
         await keys.set("ab", 0)

@@ -62,6 +62,7 @@ _Read = _Name | str
 # After these errors, nothing was applied, and the function can run again on a newer state.
 _CONFLICTS = ("HF_CONFLICT", "HF_COMPACTED")
 _BACKOFF_MS_MAX = 2000
+_KEY_BYTES_MAX = 4096
 _OVERLAP = "a get, set or delete overlaps with a statement of its transaction: let one end before the other"
 
 
@@ -301,7 +302,7 @@ class Transaction:
                 raise
             left = left and left - len(page.rows)
             is_last = page.cursor is None and left != 0
-            stop = end if is_last else page.rows[-1].key_bytes + b"\0"
+            stop = end if is_last else _next_key(page.rows[-1].key_bytes)
             # A statement over the same interval yields the check, for which a client must know the ranges.
             interval = present(
                 start_base64url=encode_key(start) or None, end_base64url=encode_key(stop) or None
@@ -313,7 +314,7 @@ class Transaction:
             if counted["rows"] != [{"n": len(page.rows), "newest": newest}]:
                 self._failure = HoldfastError("HF_CONFLICT", "the rows of a scan have changed")
                 raise self._failure
-            return page.rows, None if is_last or left == 0 else (stop, left)
+            return page.rows, None if is_last or left == 0 or not stop else (stop, left)
 
         return Rows(load, (first, None if limit is None else positive("limit", limit)))
 
@@ -520,11 +521,21 @@ class Transaction:
         return self._atomic.commit()
 
 
+def _prefix_end(prefix: bytes) -> bytes:
+    """The first key after all keys with this prefix. It is empty if there is none."""
+    stem = prefix.rstrip(b"\xff")
+    return stem and stem[:-1] + bytes([stem[-1] + 1])
+
+
+def _next_key(key: bytes) -> bytes:
+    """The first valid key after this one. It is empty if there is none."""
+    return key + b"\0" if len(key) < _KEY_BYTES_MAX else _prefix_end(key)
+
+
 def _interval(bounds: dict[str, Any]) -> tuple[bytes, bytes]:
     """The start and the end of the keys within the bounds. An empty end does not restrict them."""
     start, end, prefix = (to_bytes(bounds.get(name, b"")) for name in ("start", "end", "prefix"))
-    if stem := prefix.rstrip(b"\xff"):
-        behind = stem[:-1] + bytes([stem[-1] + 1])
+    if behind := _prefix_end(prefix):
         end = min(end, behind) if end else behind
     return max(start, prefix), end
 

@@ -20,7 +20,7 @@ import {
 import { readStoredValue } from '../format/stored-value.ts';
 import type { BackupWorld } from '../task.ts';
 import { CONCURRENT_VALUES_TYPE } from './leaderless-rows.ts';
-import { execute } from './retry.ts';
+import { execute, retrying } from './retry.ts';
 import { InFlightWrites } from './in-flight-writes.ts';
 
 /** An increment without a known outcome is taken back, and sent again. */
@@ -39,6 +39,7 @@ export class LeaderlessWrites {
   readonly #signal: AbortSignalLike | undefined;
   readonly #isCompleteRestore: boolean;
   readonly #writes = new InFlightWrites();
+  #consistency: Promise<Consistency> | undefined;
 
   /** @param values of the rows and of the keyspace */
   constructor(
@@ -85,7 +86,8 @@ export class LeaderlessWrites {
 
   /** @param after the revision before it */
   async #execute(step: Step, key: Uint8Array, after: number): Promise<number> {
-    const place = { keyspace: this.#keyspace, key, consistency: Consistency.quorum, minRevision: after };
+    const consistency = await (this.#consistency ??= this.#chooseConsistency());
+    const place = { keyspace: this.#keyspace, key, consistency, minRevision: after };
     const operation: Operation = {
       ...place,
       ...step,
@@ -98,6 +100,12 @@ export class LeaderlessWrites {
         ? await client.execute(operation, this.#signal)
         : await execute(this.#world, operation, this.#signal);
     return revision;
+  }
+
+  /** A quorum is a majority of the factor, which can be more than a single node. */
+  async #chooseConsistency(): Promise<Consistency> {
+    const members = await retrying(this.#world, this.#signal, () => this.#world.client.cluster.members());
+    return members.length === 1 ? Consistency.one : Consistency.quorum;
   }
 
   #toSteps(stored: Uint8Array): readonly Step[] {

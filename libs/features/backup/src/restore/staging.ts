@@ -28,7 +28,11 @@ export async function createStaging(
   return client.keyspaceAdmin.stage(name, settings, purpose, { signal });
 }
 
-/** @throws HoldfastError `HF_CONFLICT` when the cluster has too few nodes to write the rows of a leaderless keyspace to a majority */
+/**
+ * A single node is always enough, because a write at the level `one` then reaches every replica.
+ *
+ * @throws HoldfastError `HF_CONFLICT` when the cluster has too few nodes to write the rows of a leaderless keyspace to a majority
+ */
 export async function checkReplicas(
   { client }: Pick<BackupWorld, 'client'>,
   { replication = 'raft' }: KeyspaceSettings,
@@ -37,7 +41,7 @@ export async function checkReplicas(
   const { factor = 3 } = replication;
   const needed = Math.floor(factor / 2) + 1;
   const { length } = await client.cluster.members();
-  if (length >= needed) return;
+  if (length >= needed || length === 1) return;
   const detail = `a leaderless keyspace with a factor of ${factor} needs at least ${needed} nodes, and the cluster has ${length}: add nodes first`;
   throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
 }

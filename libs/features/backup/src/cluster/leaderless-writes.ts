@@ -102,7 +102,7 @@ export class LeaderlessWrites {
     return revision;
   }
 
-  /** A quorum is a majority of the factor, which can be more than a single node. */
+  /** A cluster of one node cannot reach the quorum of a higher replication factor, so it writes to its only replica. */
   async #chooseConsistency(): Promise<Consistency> {
     const members = await retrying(this.#world, this.#signal, () => this.#world.client.cluster.members());
     return members.length === 1 ? Consistency.one : Consistency.quorum;

@@ -58,7 +58,7 @@ export function planRecovery(reports: readonly DiskReport[]): RecoveryPlan {
   checkDisks(disks);
   const survivors = disks.map(({ node }) => node);
   const latest = disks.reduce((a, b) => (b.membersRevision > a.membersRevision ? b : a));
-  // The only member has no peer that could detect an outdated copy, and no other reason for a recovery.
+  // In a cluster of one node, no peer can detect an outdated copy, so the recovery assumes that the directory is one.
   const isStale = disks[0].isStale || latest.members.length === 1;
   // A stale disk has forgotten writes that it has acknowledged, so it does not count for a majority.
   const replicas = disks.flatMap(({ node, replicas: own }) =>

@@ -224,6 +224,12 @@ it('imports what a spreadsheet exports in a German locale', async () => {
     code: 2,
     err: expect.stringContaining('--encoding') as string,
   });
-  expect((await holdfast(...args, '--encoding', 'windows-1252')).code).toBe(0);
+  args.push('--encoding', 'windows-1252');
+  expect(await holdfast(...args)).toMatchObject({
+    code: 0,
+    err: expect.stringMatching(/price is read as text.*--decimal/) as string,
+  });
+  expect((await holdfast('get', '1', '-k', keyspace)).out).toContain('"price":"1.234,5"');
+  expect((await holdfast(...args, '--decimal', ',')).code).toBe(0);
   expect((await holdfast('get', '1', '-k', keyspace)).out).toContain('{"id":1,"name":"Käse","price":1234.5}');
 });

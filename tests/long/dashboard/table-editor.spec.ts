@@ -141,6 +141,14 @@ describe('the table of the console, in a browser', skipIf(CHROMIUM === undefined
     await tab.seen('about 249 rows');
   });
 
+  it('reads an ambiguous number as text until a decimal separator is chosen', async () => {
+    await pick('weights.csv', Buffer.from('id;weight\n1;1.200\n'));
+    await tab.seen('Read as text: weight.');
+    await tab.dialog.getByLabel('Decimal separator').selectOption(',');
+    await tab.dialog.getByText('1200', { exact: true }).waitFor();
+    await tab.press('Cancel', tab.dialog);
+  });
+
   it('sorts, filters and pages through statements, and says when no index is used', async () => {
     await tab.press('Sort by price');
     await tab.press('Sort by price');

@@ -74,10 +74,10 @@ export function addImportCommand(command: Command, output: Output): void {
       nonEmpty,
     )
     .addOption(
-      new Option('--decimal <separator>', 'CSV: the decimal separator; by default it is detected').choices([
-        '.',
-        ',',
-      ]),
+      new Option(
+        '--decimal <separator>',
+        'CSV: the decimal separator, for numbers like 19,99 or 1.200',
+      ).choices(['.', ',']),
     )
     .option('--strings', 'CSV: every column without --type has strings')
     .option(
@@ -133,15 +133,13 @@ async function importFiles(files: readonly string[], options: ImportOptions, out
   });
   const types = source.columns?.map(({ name, type, source: from }) => [name, type, from]);
   if (types !== undefined && !json) output.note(columns(['column', 'type', 'from'], types));
-  for (const { name, decimal, source: from } of source.columns ?? []) {
-    if (decimal === 'unknown' && from === 'inferred')
-      output.note(
-        `${name} is read as text, because its points could separate thousands: choose with --decimal`,
-      );
+  for (const { name, type, needsDecimal, source: from } of source.columns ?? []) {
+    if (needsDecimal && type === 'string' && from !== 'option')
+      output.note(`${name} is read as text. To read it as numbers, choose --decimal . or --decimal ,`);
   }
-  const { generateKeys, null: nullMarker, delimiter, encoding } = options;
+  const { generateKeys, null: nullMarker, delimiter, encoding, decimal } = options;
   const target = { keyspace, keyspaceId: described?.id, keyScope: store.keyScope };
-  const reading = { key, generateKeys, nullMarker, delimiter, encoding, columns: source.columns };
+  const reading = { key, generateKeys, nullMarker, delimiter, encoding, decimal, columns: source.columns };
   const checkpoint = isResumable ? new ImportCheckpoint(file, target, reading) : undefined;
   const before = resume ? checkpoint?.resume(rewrite) : undefined;
   await source.checkKeys();

@@ -17,6 +17,8 @@ export const COLUMN_TYPES = [
 ] as const;
 export type ColumnType = (typeof COLUMN_TYPES)[number];
 
+export type DecimalSeparator = '.' | ',';
+
 export interface Cell {
   readonly text: string;
   readonly isQuoted: boolean;
@@ -25,6 +27,13 @@ export interface Cell {
 /** As in JSON. So `01067` and `+4930123456` are not inferred to be numbers. */
 const PLAIN_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d{1,14})?$/;
 const ANY_NUMBER = /^(?:\+|(-))?(?=\.?\d)(\d*)(?:\.(\d*))?([eE][+-]?\d{1,14})?$/;
+/** Its point could separate decimals or thousands. */
+const AMBIGUOUS_NUMBER = /^[+-]?(?!0\.)\d{1,3}\.\d{3}$/;
+/** Numbers with thousands separators, by their decimal separator. */
+const GROUPED_NUMBER = {
+  '.': /^-?[1-9]\d{0,2}(?:,\d{3})+(?:\.\d+)?$/,
+  ',': /^-?[1-9]\d{0,2}(?:[. \u00a0\u202f]\d{3})+(?:,\d+)?$/,
+};
 const PLAIN_BOOLEAN = /^(?:t|f|[tT]rue|[fF]alse|TRUE|FALSE)$/;
 const TIMESTAMP = /^(\d{4}-\d\d-\d\d)([ T])(\d\d:\d\d:\d\d)(\.\d+)?(Z|[+-]\d\d(?::?[0-5]\d){0,2})?$/;
 /** A bracket or a comma, an element in quotes, or one without. */
@@ -59,9 +68,22 @@ export function convertCell(type: ColumnType, text: string): string | undefined 
   }
 }
 
+/**
+ * Rewrites a number with a decimal point and without thousands separators. The result is not a number if the text is none with this
+ * decimal separator, or if no separator is given and the text has two readings, like `1.200`.
+ */
+export function normalizeNumber(text: string, decimal: DecimalSeparator | undefined): string {
+  if (decimal === undefined) return AMBIGUOUS_NUMBER.test(text) ? '' : text;
+  if (GROUPED_NUMBER[decimal].test(text))
+    return text.replaceAll(/[^\d-]/g, (separator) => (separator === decimal ? '.' : ''));
+  return decimal === ',' && text.includes('.') ? '' : text.replace(decimal, '.');
+}
+
 /** The types that all cells of a column have so far. */
 export class ColumnInference {
-  #types: readonly ColumnType[] = COLUMN_TYPES;
+  #types: readonly ColumnType[] = COLUMN_TYPES.filter((type) => type !== 'number');
+  /** The values of the option `decimal` with which all cells are numbers. */
+  #decimals: readonly (DecimalSeparator | undefined)[] = [undefined, '.', ','];
   #isEmpty = true;
   #hasStructure = false;
   #hasArraySyntax = false;
@@ -72,13 +94,22 @@ export class ColumnInference {
     this.#hasStructure ||= cell.text.startsWith('{') || cell.text.startsWith('[');
     this.#hasArraySyntax ||= ARRAY_SYNTAX.test(cell.text);
     if (this.#types.length > 1) this.#types = this.#types.filter((type) => looksLike(type, cell));
+    this.#decimals = this.#decimals.filter((decimal) =>
+      looksLike('number', { text: normalizeNumber(cell.text, decimal), isQuoted: cell.isQuoted }),
+    );
+  }
+
+  /** Whether the cells are numbers only if a decimal separator is given. */
+  get needsDecimal(): boolean {
+    return this.#decimals.length > 0 && !this.#decimals.includes(undefined);
   }
 
   /** The preferred one is first. */
-  get types(): readonly ColumnType[] {
+  listTypes(decimal: DecimalSeparator | undefined): readonly ColumnType[] {
     if (this.#isEmpty) return ['string'];
     // Digits in quotes are JSON too, but a column of them is text.
     const types = this.#types.filter((type) => type !== 'json' || this.#hasStructure);
+    if (this.#decimals.includes(decimal)) return ['number', ...types];
     return types[0] === 'string[]' && !this.#hasArraySyntax ? ['string', 'string[]'] : types;
   }
 }

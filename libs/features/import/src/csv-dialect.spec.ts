@@ -26,31 +26,29 @@ describe.each([1, 1000])('CSV in chunks of %i bytes', (size) => {
     ['UTF-16', Buffer.from('\ufeffa\tb\r\né\t😀', 'utf16le'), '{"a":"é","b":"😀"}'],
     ['a code page', Buffer.from('a\n\xe9\x80', 'latin1'), '{"a":"é€"}', { encoding: 'windows-1252' }],
     ['empty rows and columns', 'a;;\n1;;\n;;\n2;;x', '{"a":1} !4', { key: ['a'] }],
-    ['decimal commas', 'a;b\n1.234,50;1\n-1,234;2', '{"a":1234.50,"b":1} {"a":-1.234,"b":2}'],
-    ['lists beside decimal points', 'a\tb\n3,10\t19.99', '{"a":"3,10","b":19.99}'],
-    ['a comma in a key', 'a;b\n1,10;1,10', '{"a":"1,10","b":1.10}', { key: ['a'] }],
-    ['semicolons and no clear separator', 'a;b\n1.200;1', '{"a":"1.200","b":1}'],
+    ['decimal points', 'a,b,c\n19.99,0.125,1234.567', '{"a":19.99,"b":0.125,"c":1234.567}'],
+    ['decimal commas', 'a;b\n1.234,50;19,99', '{"a":"1.234,50","b":"19,99"}'],
+    ['semicolons and ambiguous numbers', 'a;b;c\n1.200;1,200;19.99', '{"a":"1.200","b":"1,200","c":19.99}'],
+    ['commas and ambiguous numbers', 'a,b\n-1.200,"1,200"', '{"a":"-1.200","b":"1,200"}'],
+    ['one ambiguous number in a column', 'a\n1.200\n0.5', '{"a":"1.200"} {"a":"0.5"}'],
     [
-      'a clear point in the same column',
-      'a;b\n1.200;1.200\n0.5;1',
-      '{"a":1.200,"b":"1.200"} {"a":0.5,"b":"1"}',
-    ],
-    ['commas and grouping points', 'a,b\n1.200,1.234.567', '{"a":"1.200","b":"1.234.567"}'],
-    ['one column and three decimals', 'a\n1.200\n950', '{"a":"1.200"} {"a":"950"}'],
-    ['one column and a clear point', 'a\n1.200\n0.5', '{"a":1.200} {"a":0.5}'],
-    ['commas and three decimals', 'a,b\n1.200,x', '{"a":1.200,"b":"x"}'],
-    ['commas and a quoted decimal comma', 'a,b\n1.200,"19,99"', '{"a":"1.200","b":"19,99"}'],
-    ['an amount with a comma', 'a\tb\n1.200\t19,99 €', '{"a":"1.200","b":"19,99 €"}'],
-    [
-      'an ambiguous cell that must be a number',
-      'a;b\n12.000;0,5\n950;1',
-      '!2 {"a":950,"b":1}',
+      'separators in a column that must have numbers',
+      'a;b\n12.000;1\n+1.200;1\n19,99;1\n5.5;1',
+      '!2 !3 !4 {"a":5.5,"b":1}',
       { types: new Map([['a', 'number']]) },
     ],
-    ['both separators', 'a;b\n1.234;1\n19,99;1\n5.5;1', '!2 !3 !4', { types: new Map([['a', 'number']]) }],
-    ['ambiguous numbers', 'a;b;c\n0,5;1.234;1,234', '{"a":0.5,"b":"1.234","c":"1,234"}'],
-    ['a given decimal comma', 'a,b,c\n"1,234",1.234,1.5', '{"a":1.234,"b":1234,"c":"1.5"}', { decimal: ',' }],
-    ['a given decimal point', 'a;b\n1,5;1.234', '{"a":"1,5","b":1.234}', { decimal: '.' }],
+    [
+      'a given decimal comma',
+      'a,b,c,d\n"1,234",1.234,1.5,"-1 234,50"',
+      '{"a":1.234,"b":1234,"c":"1.5","d":-1234.50}',
+      { decimal: ',' },
+    ],
+    [
+      'a given decimal point',
+      'a;b;c;d\n1,5;1.234;1,234.5;"1.5"',
+      '{"a":"1,5","b":1.234,"c":1234.5,"d":"1.5"}',
+      { decimal: '.' },
+    ],
   ])('is read with %s', async (...[, file, expected, options]) => {
     expect(await read(file, options)).toBe(expected);
   });
@@ -64,4 +62,14 @@ describe.each([1, 1000])('CSV in chunks of %i bytes', (size) => {
   ])('is refused in case %#', async (file, message, options) => {
     await expect(read(file, options)).rejects.toThrow(message);
   });
+});
+
+it('marks the columns that a decimal separator would turn into numbers', async () => {
+  const file = Buffer.from('a;b;c;d;e;f\n1.200;19,99;1,234.5;19.99;1.2.3;');
+  const listMarked = async (options: CsvOptions): Promise<string[]> =>
+    (await chooseColumns(Readable.from([file]), options))
+      .filter((one) => one.needsDecimal)
+      .map(({ name }) => name);
+  expect(await listMarked({})).toEqual(['a', 'b', 'c']);
+  expect(await listMarked({ decimal: ',' })).toEqual([]);
 });

@@ -95,7 +95,13 @@ it.each<[string, CsvOptions, readonly string[]]>([
 
 it('names the remedy for a formula and for a comma in a number', async () => {
   await expect(read(['="007"'])).rejects.toThrow(/^line 2: .*write "007"/);
-  const column = { name: 'a', type: 'number', source: 'option', keepsNull: false } as const;
+  const column = {
+    name: 'a',
+    type: 'number',
+    source: 'option',
+    keepsNull: false,
+    needsDecimal: true,
+  } as const;
   const records = readCsvRecords(Readable.from([Buffer.from('a\n"1,234"')]), [column], {});
   expect((await records.next()).value).toHaveProperty('reason', expect.stringContaining('--decimal'));
 });

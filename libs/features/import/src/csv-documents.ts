@@ -1,15 +1,22 @@
 /** CSV whose records are documents. Each column has one type. */
 import { JsonType, type Schema } from '@holdfast/schema';
-import { type Cell, COLUMN_TYPES, ColumnInference, type ColumnType, convertCell } from './column-types.ts';
+import {
+  type Cell,
+  COLUMN_TYPES,
+  ColumnInference,
+  type ColumnType,
+  convertCell,
+  type DecimalSeparator,
+  normalizeNumber,
+} from './column-types.ts';
 import { InputError, type Unreadable } from './input.ts';
 import type { JsonRecord } from './json-records.ts';
 import { type CsvRecord, parseCsv } from './parse-csv.ts';
 import type { CsvDialect } from './csv-dialect.ts';
-import { type DecimalSeparator, SeparatorInference, toDecimalPoint } from './decimal-comma.ts';
 
 export interface CsvOptions extends CsvDialect {
-  /** The decimal separator of all numbers. Default: a point, except in columns that clearly have a comma. */
-  readonly decimal?: '.' | ',' | undefined;
+  /** The decimal separator of all numbers. Without it, only numbers of JSON are read, except for those like `1.200`. */
+  readonly decimal?: DecimalSeparator | undefined;
   /** The columns that have the key. */
   readonly key?: readonly string[] | undefined;
   /** The types that the user has chosen, by column. */
@@ -26,8 +33,8 @@ export interface InferredColumn {
   readonly name: string;
   /** Those that all its cells have; the preferred one is first. */
   readonly types: readonly ColumnType[];
-  /** Absent for a point. */
-  readonly decimal?: DecimalSeparator;
+  /** Its cells would be numbers if the options had a decimal separator. */
+  readonly needsDecimal: boolean;
 }
 
 export interface Column extends Omit<InferredColumn, 'types'> {
@@ -54,23 +61,22 @@ export async function inferColumns(
 ): Promise<readonly InferredColumn[]> {
   let names: readonly string[] | undefined;
   let inferences: readonly ColumnInference[] = [];
-  let separators = new SeparatorInference(0, ',');
   for await (const { record: cells, delimiter } of readCells(input, options)) {
     if (names === undefined) {
       names = checkHeader(cells, options);
       inferences = names.map(() => new ColumnInference());
-      separators = new SeparatorInference(names.length, delimiter);
     } else if (cells.length === names.length) {
       for (const [i, cell] of cells.entries()) {
         if (isNull(cell, options)) continue;
-        inferences[i].add(cell);
-        separators.add(i, cell);
+        // Quotes that the delimiter requires do not mark a number as text.
+        inferences[i].add(cell.text.includes(delimiter) ? { ...cell, isQuoted: false } : cell);
       }
     }
   }
   return (names ?? []).map((name, i) => ({
     name,
-    ...separators.decide(i, inferences[i].types, options.decimal),
+    types: inferences[i].listTypes(options.decimal),
+    needsDecimal: options.decimal === undefined && inferences[i].needsDecimal,
   }));
 }
 
@@ -86,26 +92,21 @@ export async function* readCsvRecords(
     if (cells.length !== columns.length)
       return { line, reason: `it has ${cells.length} fields, and the header has ${columns.length}` };
     const members: string[] = [];
-    for (const [i, { name, type, keepsNull, decimal }] of columns.entries()) {
+    for (const [i, { name, type, keepsNull }] of columns.entries()) {
       // A spreadsheet exports columns that have neither a name nor values, and pandas writes its index without a name.
       if (name === '' && cells[i].text === '' && (!cells[i].isQuoted || i !== firstUnnamed)) continue;
       if (name === '' && i !== firstUnnamed)
         return { line, reason: `its field ${i + 1} has no name in the header` };
       const isMissing = isNull(cells[i], options);
-      if (type === 'number' && decimal === 'unknown' && !isMissing && cells[i].text.includes('.'))
-        return {
-          line,
-          reason: `the point in its field ${JSON.stringify(name)} could separate thousands: choose with --decimal`,
-        };
-      const text = type === 'number' && decimal === ',' ? toDecimalPoint(cells[i].text) : cells[i].text;
-      const json = isMissing ? 'null' : text === undefined ? undefined : convertCell(type, text);
-      if (json === undefined && type === 'number' && /^[+-]?\d[\d\s]*[.,][\d.,]+$/.test(cells[i].text))
-        return {
-          line,
-          reason: `its field ${JSON.stringify(name)} is not of the type number: choose the decimal separator with --decimal, or remove the separators of thousands`,
-        };
-      if (json === undefined)
-        return { line, reason: `its field ${JSON.stringify(name)} is not of the type ${type}` };
+      const { text } = cells[i];
+      const json = isMissing
+        ? 'null'
+        : convertCell(type, type === 'number' ? normalizeNumber(text, options.decimal) : text);
+      if (json === undefined) {
+        const hasSeparator = type === 'number' && options.decimal === undefined && /\d[.,]\d/.test(text);
+        const hint = hasSeparator ? ': choose the decimal separator with --decimal' : '';
+        return { line, reason: `its field ${JSON.stringify(name)} is not of the type ${type}${hint}` };
+      }
       if (keepsNull || !isMissing) members.push(prefixes[i] + json);
     }
     return { line, text: `{${members.join()}}` };
@@ -153,11 +154,9 @@ export function chooseColumn({ types: inferred, ...column }: InferredColumn, opt
   const keepsNull = allowed === ALL_TYPES ? nullMarker !== undefined : (allowed & JsonType.null) !== 0;
   const chosen = types?.get(name) ?? (strings === true ? 'string' : undefined);
   if (chosen !== undefined) return { ...column, type: chosen, source: 'option', keepsNull };
-  // A key is a string or a number, and keeps its spelling unless the user has chosen a separator.
-  const isRespelled = column.decimal === ',' && options.decimal === undefined;
+  // A key is a string or a number.
   const usable = inferred.filter(
-    (type) =>
-      !key.includes(name) || (type === 'number' ? !isRespelled : ['timestamp', 'string'].includes(type)),
+    (type) => !key.includes(name) || ['number', 'timestamp', 'string'].includes(type),
   );
   const fitting =
     schema === undefined || allowed === ALL_TYPES

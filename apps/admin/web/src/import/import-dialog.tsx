@@ -219,6 +219,9 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
     );
   }
   const records = preview.data ?? [];
+  const numbersAsText = (plan.csv?.columns ?? []).filter(
+    ({ needsDecimal, type, source }) => needsDecimal && type === 'string' && source !== 'option',
+  );
   const documents = records.map((record) => ('text' in record ? splitMembers(record.text) : undefined));
   return (
     <Modal title={title} isWide onClose={onClose}>
@@ -293,6 +296,12 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
           />
         </div>
       )}
+      {numbersAsText.length > 0 && (
+        <p class="cost costly">
+          Read as text: {numbersAsText.map(({ name }) => name).join(', ')}. To read numbers like 19,99 or
+          1.200, choose a decimal separator.
+        </p>
+      )}
       {contents !== undefined && (
         <div class="field">
           <b>
@@ -343,7 +352,7 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
                   csvOptions.value = { ...reading, [option]: currentTarget.value || undefined };
                 }}
               >
-                <option value="">automatic</option>
+                <option value="">{option === 'decimal' ? 'not set' : 'automatic'}</option>
                 {choices.map((choice) => (
                   <option key={choice} value={choice}>
                     {choice === '\t' ? 'tab' : choice}

@@ -17,6 +17,7 @@ export {
   parseVerbatimJson,
   stringifyExactJson,
 } from './exact-json.ts';
+export { findEnd, firstItem, listElements, listMembers, nextItem, skipComma, visitItems } from './items.ts';
 export { JsonReader } from './json-reader.ts';
 export {
   Char,
@@ -24,9 +25,7 @@ export {
   findSyntaxProblem,
   isDigit,
   JSON_DEPTH_MAX,
-  nextItem,
   skipColon,
-  skipComma,
   skipPlain,
   skipPlainWords,
   skipSpace,

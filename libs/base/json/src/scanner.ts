@@ -260,14 +260,3 @@ function skipItems(bytes: Uint8Array, at: number, end: number, depth: number): n
     next = skipSpace(bytes, next + 1, end);
   }
 }
-
-/** In a valid array or object: the position after the comma that follows a value, or of the closing bracket. */
-export function nextItem(json: Uint8Array, value: number): number {
-  return skipComma(json, skipValue(json, value, json.length, 0));
-}
-
-/** As {@link nextItem}, from the position after a value. */
-export function skipComma(json: Uint8Array, at: number): number {
-  const next = skipSpace(json, at, json.length);
-  return json[next] === Char.comma ? skipSpace(json, next + 1, json.length) : next;
-}

@@ -1,4 +1,5 @@
-import { Char, skipColon, skipComma, skipSpace, skipString, skipValue } from './scanner.ts';
+import { skipComma } from './items.ts';
+import { Char, skipColon, skipSpace, skipString, skipValue } from './scanner.ts';
 
 /** Shorter values are scanned again, which costs less than remembering their ends. */
 const REMEMBERED_BYTES_MIN = 64;

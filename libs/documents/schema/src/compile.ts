@@ -2,7 +2,10 @@ import { keyText } from '@holdfast/io';
 import {
   Char,
   type DecimalDigits,
+  findEnd,
   findJsonProblem,
+  listElements,
+  listMembers,
   readDecimal,
   readShortNumber,
   skipSpace,
@@ -10,11 +13,8 @@ import {
 import { FORMATS } from './formats.ts';
 import {
   canonicalize,
-  findEnd,
   findPointer,
   findRepeatedName,
-  listElements,
-  listMembers,
   readBytes,
   readSource,
   readString,

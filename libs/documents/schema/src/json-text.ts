@@ -2,51 +2,18 @@
 import { decodeUtf8, keyText } from '@holdfast/io';
 import {
   Char,
-  nextItem,
+  findEnd,
+  firstItem,
   readDecimal,
   skipColon,
   skipComma,
-  skipSpace,
   skipString,
-  skipValue,
   unescapeString,
 } from '@holdfast/json';
 import type { Meter } from './meter.ts';
 
 /** The steps to create a string or an entry of a collection, beyond those for its bytes. */
 export const ITEM_STEPS = 24;
-
-export interface Member {
-  /** The position of its name. */
-  readonly nameAt: number;
-  readonly at: number;
-}
-
-export function findEnd(json: Uint8Array, at: number): number {
-  return skipValue(json, at, json.length, 0);
-}
-
-/** The first member or element of an object or an array, or its closing bracket. */
-export function findFirst(json: Uint8Array, at: number): number {
-  return skipSpace(json, at + 1, json.length);
-}
-
-export function listElements(json: Uint8Array, array: number): number[] {
-  const elements: number[] = [];
-  for (let at = findFirst(json, array); json[at] !== Char.closeArray; at = nextItem(json, at))
-    elements.push(at);
-  return elements;
-}
-
-export function listMembers(json: Uint8Array, object: number): Member[] {
-  const members: Member[] = [];
-  for (let nameAt = findFirst(json, object); json[nameAt] !== Char.closeObject;) {
-    const at = skipColon(json, skipString(json, nameAt, json.length), json.length);
-    members.push({ nameAt, at });
-    nameAt = nextItem(json, at);
-  }
-  return members;
-}
 
 /** The content of a string, in UTF-8. */
 export function readBytes(json: Uint8Array, at: number): Uint8Array {
@@ -136,7 +103,7 @@ export function canonicalize(json: Uint8Array, start: number, meter: Meter): { t
     return { text: `${sign}.${digits}e${exponent}`, end };
   }
   const items: string[] = [];
-  let at = findFirst(json, start);
+  let at = firstItem(json, start);
   while (json[at] !== Char.closeArray && json[at] !== Char.closeObject) {
     const name = first === Char.openObject ? canonicalize(json, at, meter) : undefined;
     const { text, end } = canonicalize(json, name ? skipColon(json, name.end, json.length) : at, meter);

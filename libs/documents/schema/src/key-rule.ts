@@ -3,8 +3,17 @@
  * that. So the rows of a partition are adjacent and in the order of their sort keys, and grants for prefixes apply to them.
  */
 import { base64Url, decodeUtf8, equalBytes, pureKernels, utf8 } from '@holdfast/io';
-import { Char, formatDecimal, isDigit, parseDecimal, readDecimal, skipSpace } from '@holdfast/json';
-import { findEnd, ITEM_STEPS, listMembers, readBytes, toSegment } from './json-text.ts';
+import {
+  Char,
+  findEnd,
+  formatDecimal,
+  isDigit,
+  listMembers,
+  parseDecimal,
+  readDecimal,
+  skipSpace,
+} from '@holdfast/json';
+import { ITEM_STEPS, readBytes, toSegment } from './json-text.ts';
 import type { Meter } from './meter.ts';
 
 export interface KeyAttribute {

@@ -1,6 +1,6 @@
-import { Char, findJsonProblem } from '@holdfast/json';
+import { Char, findJsonProblem, listElements, listMembers } from '@holdfast/json';
 import { DIALECT, SCHEMA_DEPTH_MAX, SCHEMA_ID_CHARS_MAX } from './compile.ts';
-import { findRepeatedName, listElements, listMembers, readSource, readString } from './json-text.ts';
+import { findRepeatedName, readSource, readString } from './json-text.ts';
 import { Meter } from './meter.ts';
 import { resolveUri } from './resolve-uri.ts';
 

@@ -2,7 +2,11 @@ import {
   Char,
   compareDecimals,
   type DecimalDigits,
+  findEnd,
+  firstItem,
   isMultiple,
+  listElements,
+  listMembers,
   readDecimal,
   readShortNumber,
   skipColon,
@@ -11,15 +15,7 @@ import {
   skipString,
   unescapeString,
 } from '@holdfast/json';
-import {
-  canonicalize,
-  findEnd,
-  findFirst,
-  ITEM_STEPS,
-  listElements,
-  listMembers,
-  readBytes,
-} from './json-text.ts';
+import { canonicalize, ITEM_STEPS, readBytes } from './json-text.ts';
 import { LimitError, type Meter } from './meter.ts';
 import {
   type Applicators,
@@ -170,7 +166,7 @@ export class Validation {
     const json = this.#json;
     let members = 0;
     let required = 0;
-    let at = findFirst(json, start);
+    let at = firstItem(json, start);
     this.#meter.charge(at - start);
     for (; json[at] !== Char.closeObject; members++) {
       let nameEnd = skipPlain(json, at + 1, json.length);
@@ -252,7 +248,7 @@ export class Validation {
     const earlier = rules.isUnique ? new Set<string>() : undefined;
     let elements = 0;
     let matching = 0;
-    let at = findFirst(json, start);
+    let at = firstItem(json, start);
     this.#meter.charge(at - start);
     for (; json[at] !== Char.closeArray; elements++) {
       const schema = elements < prefix.length ? prefix[elements] : items;

@@ -1,5 +1,5 @@
 import { utf8 } from '@holdfast/io';
-import { Char, skipColon, skipComma, skipSpace, skipString, skipValue } from '@holdfast/json';
+import { Char, findEnd, skipSpace, visitItems } from '@holdfast/json';
 import { InputError, type Unreadable } from './input.ts';
 import { splitLines } from './split-lines.ts';
 
@@ -120,19 +120,16 @@ export async function* splitArray(
  */
 export function listMembers(text: string): ReadonlyMap<string, string> | undefined {
   const json = utf8(text);
-  const { length } = json;
-  const start = skipSpace(json, 0, length);
+  const start = skipSpace(json, 0, json.length);
   if (json[start] !== Char.openObject) return undefined;
   const members = new Map<string, string>();
-  for (let at = skipSpace(json, start + 1, length); json[at] === Char.quote;) {
-    const nameEnd = skipString(json, at, length);
-    const valueAt = skipColon(json, nameEnd, length);
-    const end = skipValue(json, valueAt, length, 0);
+  visitItems(json, start, (value, name, nameEnd) => {
+    const end = findEnd(json, value);
     members.set(
-      JSON.parse(memberDecoder.decode(json.subarray(at, nameEnd))) as string,
-      memberDecoder.decode(json.subarray(valueAt, end)),
+      JSON.parse(memberDecoder.decode(json.subarray(name, nameEnd))) as string,
+      memberDecoder.decode(json.subarray(value, end)),
     );
-    at = skipComma(json, end);
-  }
+    return end;
+  });
   return members;
 }

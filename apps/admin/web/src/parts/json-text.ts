@@ -1,5 +1,5 @@
 /** Takes JSON apart without converting its numbers, so that they keep every digit in any browser. */
-import { Char, skipColon, skipComma, skipSpace, skipString, skipValue } from '@holdfast/json';
+import { Char, skipSpace, skipValue, visitItems } from '@holdfast/json';
 
 const encoder = new TextEncoder();
 const decoder = new TextDecoder();
@@ -76,21 +76,16 @@ function decode(bytes: Uint8Array, start: number, end?: number): string {
 }
 
 function split(bytes: Uint8Array, opening: number, from = 0): readonly Part[] | undefined {
-  const { length } = bytes;
-  let at = skipSpace(bytes, from, length);
-  if (bytes[at] !== opening) return undefined;
-  const isObject = opening === Char.openObject;
+  const start = skipSpace(bytes, from, bytes.length);
+  if (bytes[start] !== opening) return undefined;
   const parts: Part[] = [];
-  at = skipSpace(bytes, at + 1, length);
-  while (bytes[at] !== Char.closeObject && bytes[at] !== Char.closeArray) {
-    const nameEnd = isObject ? skipString(bytes, at, length) : at;
-    const valueAt = isObject ? skipColon(bytes, nameEnd, length) : at;
-    const end = skipValue(bytes, valueAt, length, -ENVELOPE_DEPTH);
+  visitItems(bytes, start, (valueAt, nameAt, nameEnd, position) => {
+    const end = skipValue(bytes, valueAt, bytes.length, -ENVELOPE_DEPTH);
     if (end < 0) throw new SyntaxError('The response is not valid JSON.');
-    const name = isObject ? (JSON.parse(decode(bytes, at, nameEnd)) as string) : String(parts.length);
-    parts.push({ name, at, valueAt, end });
-    at = skipComma(bytes, end);
-  }
+    const name = nameAt < 0 ? String(position) : (JSON.parse(decode(bytes, nameAt, nameEnd)) as string);
+    parts.push({ name, at: nameAt < 0 ? valueAt : nameAt, valueAt, end });
+    return end;
+  });
   return parts;
 }
 

@@ -1,6 +1,6 @@
 import { equalBytes, keyText } from '@holdfast/io';
-import { Char, JSON_DEPTH_MAX, skipSpace, unescapeString } from '@holdfast/json';
-import { skip, type Token, visitItems } from './json-text.ts';
+import { Char, findEnd, JSON_DEPTH_MAX, skipSpace, unescapeString, visitItems } from '@holdfast/json';
+import { type Token } from './json-text.ts';
 import { PatchError } from './patch-error.ts';
 
 /** Most operations of a JSON Patch. */
@@ -58,7 +58,7 @@ export function parseJsonPatch(text: Uint8Array): readonly PatchOperation[] {
       const key = keyText(unescapeString(text, name + 1, nameEnd - 1));
       if (count === MEMBERS_MAX) fail(`it has more than ${MEMBERS_MAX} members`);
       if (members.has(key)) fail('the name of a member is repeated');
-      const valueEnd = skip(text, value);
+      const valueEnd = findEnd(text, value);
       members.set(key, text.subarray(value, valueEnd));
       return valueEnd;
     });

@@ -1,6 +1,6 @@
 import { equalBytes, keyText, unreachable, utf8 } from '@holdfast/io';
 import { OrderedWriter } from '@holdfast/index';
-import { Char, isDigit, JSON_DEPTH_MAX, skipPlain, skipValue } from '@holdfast/json';
+import { Char, findEnd, isDigit, JSON_DEPTH_MAX, skipPlain, skipValue, visitItems } from '@holdfast/json';
 import {
   add as addNumbers,
   DIGITS_MAX,
@@ -20,10 +20,8 @@ import {
   join,
   removeItems,
   removeMember,
-  skip,
   splice,
   type Token,
-  visitItems,
 } from './json-text.ts';
 import { PatchError } from './patch-error.ts';
 
@@ -226,7 +224,7 @@ function countElements(json: Uint8Array, { start, end }: Found, budget: WorkBudg
   let count = 0;
   visitItems(json, start, (value) => {
     count++;
-    return skip(json, value);
+    return findEnd(json, value);
   });
   return count;
 }

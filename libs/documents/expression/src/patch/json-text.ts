@@ -1,5 +1,5 @@
 import { briefBytes, equalBytes, utf8 } from '@holdfast/io';
-import { Char, skipColon, skipComma, skipSpace, skipString, skipValue, unescapeString } from '@holdfast/json';
+import { Char, findEnd, skipComma, skipSpace, unescapeString, visitItems } from '@holdfast/json';
 
 // Reads and edits valid JSON as text, so that everything around an edit keeps its bytes.
 
@@ -32,12 +32,12 @@ export function follow(json: Uint8Array, path: readonly Token[]): Found {
     const visitItem = (value: number, name: number, nameEnd: number, position: number): number => {
       const isNext = name < 0 ? position === token!.index : hasName(json, name, nameEnd, token!.name);
       hasChild ||= isNext;
-      return isNext ? visit(value, depth + 1) : skip(json, value);
+      return isNext ? visit(value, depth + 1) : findEnd(json, value);
     };
     const end =
       token !== undefined && isContainer(json, start)
         ? visitItems(json, start, visitItem)
-        : skip(json, start);
+        : findEnd(json, start);
     if (!hasChild) found = { start, end, depth };
     return end;
   };
@@ -47,32 +47,6 @@ export function follow(json: Uint8Array, path: readonly Token[]): Found {
 
 function isContainer(json: Uint8Array, at: number): boolean {
   return json[at] === Char.openObject || json[at] === Char.openArray;
-}
-
-/** The end of the value at this position. */
-export function skip(json: Uint8Array, at: number): number {
-  return skipValue(json, at, json.length, 0);
-}
-
-/**
- * Visits the members of an object or the elements of an array, and returns its end.
- *
- * @param visit gets the start of the value, and `[name, nameEnd)` with the quotes, or -1 in an array. It returns the end of the value
- */
-export function visitItems(
-  json: Uint8Array,
-  container: number,
-  visit: (value: number, name: number, nameEnd: number, position: number) => number,
-): number {
-  const isObject = json[container] === Char.openObject;
-  const close = isObject ? Char.closeObject : Char.closeArray;
-  let at = skipSpace(json, container + 1, json.length);
-  for (let position = 0; json[at] !== close; position++) {
-    const nameEnd = isObject ? skipString(json, at, json.length) : -1;
-    const value = isObject ? skipColon(json, nameEnd, json.length) : at;
-    at = skipComma(json, visit(value, isObject ? at : -1, nameEnd, position));
-  }
-  return at + 1;
 }
 
 /** Whether the string `[start, end)`, with its quotes, is this name. */
@@ -135,7 +109,7 @@ export function removeItems(
     length += end - from;
   };
   visitItems(json, container, (value, name, nameEnd) => {
-    const end = skip(json, value);
+    const end = findEnd(json, value);
     if (!isRemoved(value, end, name, nameEnd)) {
       keptEnd = end;
     } else if (keptEnd === container + 1) {

@@ -1,7 +1,6 @@
 import { briefBytes, keyText } from '@holdfast/io';
-import { Char, skipSpace, unescapeString } from '@holdfast/json';
+import { Char, findEnd, skipSpace, unescapeString, visitItems } from '@holdfast/json';
 import type { WorkBudget } from '../value/work-budget.ts';
-import { skip, visitItems } from './json-text.ts';
 import { PatchError } from './patch-error.ts';
 
 /** Most members of all objects of a merge patch together. Objects inside of arrays are values, and do not count. */
@@ -23,7 +22,7 @@ export function parseMergePatch(text: Uint8Array): MergePatch {
   let count = 0;
   let end = 0;
   const parse = (start: number): MergePatch => {
-    if (text[start] !== Char.openObject) return text.subarray(start, (end = skip(text, start)));
+    if (text[start] !== Char.openObject) return text.subarray(start, (end = findEnd(text, start)));
     const members = new Map<string, PatchMember>();
     end = visitItems(text, start, (value, name, nameEnd) => {
       if (++count > MERGE_PATCH_MEMBERS_MAX)
@@ -116,7 +115,7 @@ function listRuns(
   const last = new Map<PatchMember, Run>();
   let untouched: Run | undefined;
   visitItems(json, object, (value, start, nameEnd) => {
-    const end = skip(json, value);
+    const end = findEnd(json, value);
     budget.charge(MEMBER_STEPS + end - start);
     const member = members.get(readName(json, start, nameEnd));
     if (member === undefined && untouched !== undefined) {

@@ -52,19 +52,9 @@ const BENCH: Cases = {
     file: 'tools/bench/footprint.ts',
     needsBuild: true,
   },
-  memory: {
-    about: 'resident memory of a data node after a load, beside another commit and etcd',
-    file: 'tools/bench/memory.ts',
-    needsBuild: true,
-  },
   sizing: {
     about: 'memory, disk space and processor time of a data node by the number of keys',
     file: 'tools/bench/sizing.ts',
-    needsBuild: true,
-  },
-  splits: {
-    about: 'puts per second while ranges are split',
-    file: 'tools/bench/splits.ts',
     needsBuild: true,
   },
   encryption: {
@@ -108,11 +98,6 @@ const BENCH: Cases = {
     file: 'tools/bench/clients.ts',
     needsBuild: true,
   },
-  layers: {
-    about: 'the processor time of a request in each layer of the gateway, from a bare server upwards',
-    file: 'tools/bench/layers/main.ts',
-    needsBuild: true,
-  },
   soak: {
     about: 'latency, memory and disk space of an application with constant live data, for 40 minutes',
     file: 'tools/bench/soak.ts',
@@ -134,7 +119,7 @@ const BENCH: Cases = {
     needsBuild: true,
   },
   engine: {
-    about: 'the storage engine beside LevelDB, LMDB and RocksDB',
+    about: 'the storage engine beside LevelDB and RocksDB',
     file: 'tools/bench/engine/main.ts',
   },
   'engine-memory': {

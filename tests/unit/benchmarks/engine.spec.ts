@@ -72,12 +72,17 @@ readrandom   :       1.838 micros/op 544069 ops/sec 1.838 seconds 1000000 operat
   });
 
   it('compares medians, and lower figures where less is better', () => {
-    const gets = compare(workload('readrandom'), 'lmdb', [1, 5, 3].map(result), [2, 1.5, 9].map(result));
+    const gets = compare(
+      workload('readrandom'),
+      'classic-level',
+      [1, 5, 3].map(result),
+      [2, 1.5, 9].map(result),
+    );
     expect(gets.row).toEqual({
       workload: 'readrandom',
       ours: 3,
       peer: 2,
-      peerName: 'lmdb',
+      peerName: 'classic-level',
       ratio: 1.5,
       unit: 'ops/s',
     });
@@ -93,8 +98,8 @@ readrandom   :       1.838 micros/op 544069 ops/sec 1.838 seconds 1000000 operat
   it('prints the write amplification of a tree that has compacted', () => {
     const flushed = { ...result(1), facts: { writeAmplification: 2.5 } };
     const idle = { ...result(1), facts: { writeAmplification: 1 } };
-    expect(compare(workload('fillseq'), 'lmdb', [flushed, idle], [1]).writeAmplification).toBe(2.5);
-    expect(compare(workload('fillseq'), 'lmdb', [idle], [1]).writeAmplification).toBeUndefined();
+    expect(compare(workload('fillseq'), 'classic-level', [flushed, idle], [1]).writeAmplification).toBe(2.5);
+    expect(compare(workload('fillseq'), 'classic-level', [idle], [1]).writeAmplification).toBeUndefined();
   });
 
   it('rejects unknown arguments', () => {

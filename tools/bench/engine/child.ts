@@ -4,7 +4,6 @@ import { monitorEventLoopDelay } from 'node:perf_hooks';
 import { setImmediate, setTimeout } from 'node:timers/promises';
 import type { Engine, WriteShape } from './engines/engine.ts';
 import { LevelEngine } from './engines/level-engine.ts';
-import { LmdbEngine } from './engines/lmdb-engine.ts';
 import { TreeEngine } from './engines/tree-engine.ts';
 import { drawn, inOrder, MISSING_FROM, shuffled } from './keys.ts';
 import type { Job, JobResult } from './job.ts';
@@ -23,7 +22,6 @@ const ENGINES: Readonly<Record<EngineName, () => Engine>> = {
   holdfast: () => new TreeEngine(),
   'holdfast-level': () => LevelEngine.holdfast(),
   'classic-level': () => LevelEngine.classic(),
-  lmdb: () => new LmdbEngine(),
 };
 
 interface Measured {

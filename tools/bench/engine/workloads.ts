@@ -6,7 +6,7 @@ const MIB = 2 ** 20;
 const HOT_CACHE_BYTES = 1024 * MIB;
 const SMALL_CACHE_BYTES = 8 * MIB;
 
-const NODE_PEERS: readonly PeerName[] = ['classic-level', 'lmdb'];
+const NODE_PEERS: readonly PeerName[] = ['classic-level'];
 const ALL_PEERS: readonly PeerName[] = [...NODE_PEERS, 'rocksdb-db_bench', 'leveldb-db_bench'];
 
 type Details = Partial<Omit<Workload, 'name' | 'action'>>;

@@ -19,7 +19,7 @@ export interface EngineOptions {
   /** Bytes of blocks that an engine with a cache of its own may keep. */
   readonly cacheBytes: number;
   readonly valueBytes: number;
-  /** Do without durability where that is a property of the whole database (lmdb). */
+  /** Whether the measured writes are synced, for engines that are opened differently in that case. */
   readonly sync: boolean;
 }
 

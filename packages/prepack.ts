@@ -7,6 +7,7 @@ import { copyFileSync, cpSync, readdirSync, readFileSync, writeFileSync } from '
 import { join, resolve } from 'node:path';
 import { build } from 'tsdown';
 import { collectLicences } from './licences.ts';
+import { SERVER_OUTPUT } from './server-output.ts';
 
 const ROOT = join(import.meta.dirname, '..');
 
@@ -131,11 +132,7 @@ await build({
       onLog: (level, log, report) => log.code !== 'UNRESOLVED_IMPORT' && report(level, log),
     }),
   },
-  ...(isServer && {
-    // V8 keeps the source text. NestJS reads the names of classes, and stack traces show those of functions.
-    minify: { compress: false, mangle: { keepNames: true }, codegen: { removeWhitespace: false } },
-    outputOptions: { comments: false },
-  }),
+  ...(isServer && { outputOptions: SERVER_OUTPUT }),
   plugins: {
     name: 'modules',
     generateBundle(_options, bundle) {

@@ -21,6 +21,7 @@ import {
 } from 'node:fs';
 import { join } from 'node:path';
 import { rolldown } from 'rolldown';
+import { SERVER_OUTPUT } from '../../packages/server-output.ts';
 
 const root = join(import.meta.dirname, '..', '..');
 const next = process.argv.includes('--next-version') && (await import('./next-version.ts'));
@@ -61,7 +62,8 @@ function isFresh() {
       folder,
       ...readdirSync(folder, { recursive: true }).map((name) => join(folder, name)),
     ]);
-  return [join(root, 'package-lock.json'), ...files].every((path) => statSync(path).mtimeMs <= builtMs);
+  files.push(join(root, 'package-lock.json'), join(root, 'packages', 'server-output.ts'));
+  return files.every((path) => statSync(path).mtimeMs <= builtMs);
 }
 
 async function bundle(input) {
@@ -83,27 +85,17 @@ async function bundle(input) {
     checks: { pluginTimings: false, eval: false },
   });
   const { output } = await build.generate({
+    dir: directory,
     entryFileNames: '[name].js',
     chunkFileNames: '[name]-[hash].js',
-    // V8 keeps the source text. NestJS reads the names of classes, and stack traces show those of functions.
-    minify: {
-      compress: false,
-      mangle: { keepNames: true },
-      codegen: { removeWhitespace: true },
-    },
-    comments: false,
+    ...SERVER_OUTPUT,
   });
-  for (const { fileName, code } of output) {
+  for (const { fileName, code, source } of output) {
     // A process that starts meanwhile reads a whole file.
     const path = join(directory, fileName);
-    writeFileSync(`${path}.${process.pid}`, inAscii(code));
+    writeFileSync(`${path}.${process.pid}`, code ?? source);
     renameSync(`${path}.${process.pid}`, path);
   }
-}
-
-/** A single character beyond Latin-1 doubles the memory of a source text. */
-function inAscii(code) {
-  return code.replace(/[\u0080-\uffff]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
 if (!isFresh()) {

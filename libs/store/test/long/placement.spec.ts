@@ -90,6 +90,33 @@ describe('ranges on some of the nodes', () => {
     expect(after).toMatchObject({ voters: others, decision: { reason: 'it was requested' } });
   });
 
+  it('are reported again when the connection that carried the report has broken', async () => {
+    const simulated = new SimulatedCluster({ nodes: 4 }).startAll();
+    const { network, servers } = simulated;
+    const client = simulated.connect(0);
+    const [meta, range] = [rangeId(1), rangeId(2)];
+    await simulated.pass(10_000);
+    const planner = simulated.findLeader(meta)!;
+    const [before, after] = servers.filter((server) => server !== planner && server.node!.ranges.get(range));
+    /** Leaves time for a report, but not for the periodic repetition of all reports. */
+    const transferTo = (server: Server): Promise<void> => {
+      simulated.findLeader(range)!.node!.ranges.get(range)!.raft.transferLeadership(server.id);
+      return simulated.pass(2_500);
+    };
+    const findRecord = () => simulated.settle(client.cluster.getPlacement(range));
+    await transferTo(before);
+    const link = network.link(after.machine.host, planner.machine.host);
+    link.sever();
+    await transferTo(after);
+    expect(await findRecord()).toMatchObject({ leader: before.id });
+    network.breakConnections((from, to) => from === link.from && to === link.to);
+    link.heal();
+    await simulated.pass(2_500);
+    // Another leader of `meta` would get all reports anyway.
+    expect(simulated.findLeader(meta)?.id).toBe(planner.id);
+    expect(await findRecord()).toMatchObject({ leader: after.id });
+  });
+
   it('leave a dead node, which deletes its replicas when it returns', async () => {
     const world = new World(2, 5);
     await world.pass(1_000);

@@ -81,7 +81,7 @@ export class Placement implements Service {
   readonly #sent = new Map<RangeId, RangeReport>();
   /** The ranges that have followed the current change of members, which is named by its nodes and the term of `meta`. */
   #followed = { change: '', ranges: new Set<RangeId>() };
-  #sentTo = '';
+  #sentTo = { leader: 0, term: 0 };
   #polls = 0;
   #ticks = 0;
   #proposing = false;
@@ -150,6 +150,11 @@ export class Placement implements Service {
     }
   }
 
+  /** Reports are not acknowledged, so those on the previous connection may be lost. */
+  linkOpened(peer: NodeId): void {
+    if (peer === this.#sentTo.leader) this.#sent.clear();
+  }
+
   #report(replica: Replica): RangeReport {
     return buildReport(
       this.#context.tree,
@@ -169,9 +174,8 @@ export class Placement implements Service {
   /** Sends the reports that the leader of `meta` lacks. */
   #send(leader: NodeId, term: number, reports: readonly RangeReport[]): void {
     const { peers } = this.#parts;
-    const to = `${leader}/${term}`;
-    if (to !== this.#sentTo || ++this.#polls >= REPORT_POLLS) {
-      this.#sentTo = to;
+    if (leader !== this.#sentTo.leader || term !== this.#sentTo.term || ++this.#polls >= REPORT_POLLS) {
+      this.#sentTo = { leader, term };
       this.#polls = 0;
       this.#sent.clear();
     }

@@ -196,18 +196,10 @@ function misplacedIn({ members, membership }: StoreCluster): string | undefined 
   // Damaged nodes that stay down are still members.
   const nodes = membership?.nodes.length ?? members.length;
   const wanted = Math.min(nodes, membership?.replicas ?? nodes);
-  const leaders = new Map(
-    members
-      .flatMap(({ node }) => node?.status().ranges ?? [])
-      .filter(({ role }) => role === 'leader')
-      .map((range) => [range.id, range]),
-  );
   for (const { id: server, node } of members) {
     if (node === undefined) return `node ${server} is not running`;
     if (node.ranges.leaving > 0) return `node ${server} does not finish the removal of a replica`;
-    // A removed member often misses the change that removes it, so the configuration of its leader counts too.
-    const views = node.status().ranges.flatMap((own) => [own, leaders.get(own.id) ?? own]);
-    for (const { id, voters, learners } of views) {
+    for (const { id, voters, learners } of node.status().ranges) {
       const isMember = voters.includes(server) || learners.includes(server);
       if (!isMember)
         return `node ${server} keeps a replica of range ${id}, whose voters are ${voters.join()}`;

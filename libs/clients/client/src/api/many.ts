@@ -26,6 +26,7 @@ export function executeMany<T extends object | undefined>(
 }
 
 class ManySink<T> implements OpSink {
+  readonly sharedRetries = { paid: 0 };
   readonly #transport: Pick<Transport, 'submit' | 'cancel'>;
   readonly #operations: readonly Operation[];
   readonly #map: MapResult<T>;

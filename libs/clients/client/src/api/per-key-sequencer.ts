@@ -100,6 +100,10 @@ class OrderedOp implements OpSink, Ticket {
     return this.#sink.isDoneWithResults === true;
   }
 
+  get sharedRetries(): OpSink['sharedRetries'] {
+    return this.#sink.sharedRetries;
+  }
+
   send(transport: Submitter, operation: Operation): void {
     this.sent = transport.submit(operation, this, 0);
     this.sentSerial = this.sent?.serial ?? 0;

@@ -56,8 +56,7 @@ it('refuses no write while a field is allowed, deployed, backfilled and required
 });
 
 it('validates a large keyspace in steps, which any client continues', FULL_SCALE_ONLY, async () => {
-  // Each batch of these rows would overflow a tiny memtable, and the stalls would use up the retries of the client.
-  const world = new BackupCluster(1, createStore(), { memtableBytes: 4 * 2 ** 20 });
+  const world = new BackupCluster(1, createStore());
   const { client } = world;
   await run(world, async () => {
     await createRows(world, 'last');

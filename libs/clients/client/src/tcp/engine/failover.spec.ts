@@ -10,6 +10,7 @@ import {
 import { describe, expect, it } from 'vitest';
 import { FakeCluster } from '../../../testing/fake-cluster.ts';
 import { get, put } from '../../../testing/ops.ts';
+import { RETRY_BUDGET } from '../../base/limits.ts';
 
 const answer = (fill: (out: DataResponseBuilder) => void, requestId: number, more = false): Uint8Array => {
   const out = new DataResponseBuilder();
@@ -409,6 +410,29 @@ describe('refusals', () => {
     expect(cluster.node(1).ops).toBeLessThan(2000 + 300);
     await client.close();
   });
+
+  it.each(['setMany', 'getMany'] as const)(
+    'completes a %s with more keys than the budget has retries after a short overload',
+    async (method) => {
+      const cluster = await FakeCluster.start(1);
+      const client = await cluster.readyClient();
+      const endsAtMs = cluster.clock.monotonicMs() + 1000;
+      cluster.node(1).script = ({ send, requestId, reader }) => {
+        if (cluster.clock.monotonicMs() >= endsAtMs) return false;
+        const refuse = (out: DataResponseBuilder): void => {
+          for (let i = 0; i < reader.count; i++) out.refused(i, 'HF_OVERLOADED', { retryAfterMs: 50 });
+        };
+        send(answer(refuse, requestId));
+        return true;
+      };
+      const users = client.keyspace('users');
+      const keys = Array.from({ length: 2 * RETRY_BUDGET.capacity }, (_, i) => `k${i}`);
+      const call: Promise<readonly unknown[]> =
+        method === 'getMany' ? users.getMany(keys) : users.setMany(keys.map((key) => [key, 1]));
+      expect(await cluster.clock.settle(call)).toHaveLength(keys.length);
+      await client.close();
+    },
+  );
 
   it('leaves a node that goes away, without losing what it has', async () => {
     const cluster = await FakeCluster.start(3);

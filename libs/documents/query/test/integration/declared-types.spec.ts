@@ -212,7 +212,10 @@ it.each<[string, (db: Client, key: string) => PromiseLike<unknown>]>([
     await remove(db, 'a');
     await admin.keyspaces.delete('t');
     await createRows(admin);
-    await Promise.all(['a', 'b', 'c'].map((key) => remove(db, key)));
+    // Statements fail one after the other. It takes many for one to fail while another one reads the new schema.
+    const more = Array.from({ length: 27 }, (_, i) => `k${i}`);
+    await admin.keyspace('t').setMany(more.map((key) => [key, { n: 0 }]));
+    await Promise.all(['a', 'b', 'c', ...more].map((key) => remove(db, key)));
     expect(await listKeys(db)).toBe('');
   }),
 );

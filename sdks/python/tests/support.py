@@ -2,6 +2,7 @@
 
 import asyncio
 import os
+import re
 import socket
 import socketserver
 import threading
@@ -107,6 +108,7 @@ class Proxy:
     def __init__(self, gateway: str) -> None:
         self.loses: Callable[[bytes], bool] = lambda _: False
         self.drops: Callable[[bytes], bool] = lambda _: False
+        self.rewrites: Callable[[bytes], bytes] = lambda request: request
         self.lost = 0
         self.is_silent = False
         self._target = httpx.URL(gateway)
@@ -118,6 +120,20 @@ class Proxy:
     def close(self) -> None:
         self._server.shutdown()
         self._server.server_close()
+
+    def show_lost_state(self, revision: int) -> None:
+        """The next read of a snapshot gets the state at this revision, and all later requests the real one.
+
+        To the client, the cluster has then lost writes after that read, as by a return to a disk snapshot.
+        """
+
+        def rewrite(request: bytes) -> bytes:
+            changed, count = re.subn(rb"^(GET \S*[?&]revision=)\d+", rb"\g<1>%d" % revision, request)
+            if count:
+                self.rewrites = lambda request: request
+            return changed
+
+        self.rewrites = rewrite
 
     def _carry(self, near: socket.socket, *_: object) -> None:
         with socket.create_connection((self._target.host, self._target.port)) as far:
@@ -135,7 +151,7 @@ class Proxy:
                     self.lost += 1
                     break
                 if not self.is_silent:
-                    target.sendall(data)
+                    target.sendall(data if is_response else self.rewrites(data))
         for end in (source, target):
             with suppress(OSError):
                 end.shutdown(socket.SHUT_RDWR)

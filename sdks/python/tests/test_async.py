@@ -9,7 +9,7 @@ import re
 import secrets
 import ssl
 from collections.abc import AsyncIterator
-from contextlib import nullcontext
+from contextlib import nullcontext, suppress
 from datetime import UTC, datetime, timedelta, timezone
 from functools import partial
 from typing import Any
@@ -1276,6 +1276,58 @@ async def test_runs_statements_inside_a_transaction(db: AsyncClient, keys: Keys)
     assert await db.transaction(run) == {"n": 11}
     assert results == [["c", "d", "a"], ["c", "phantom", "d", "a"]]
     assert [await read(keys, key) for key in "bdz"] == ["absent", {"n": 10}, "absent"]
+
+
+async def write_lost_and_kept(keys: Keys, lost: Any, kept: Any) -> int:
+    """Gives `k/1` both values in turn, and returns a revision at which it has the lost one."""
+    await (keys.delete("k/1") if lost == "absent" else keys.set("k/1", lost))
+    # As the newest row, it leaves only the number of rows to show an insertion that was lost.
+    revision = (await keys.set("k/2", 0)).revision
+    await (keys.delete("k/1") if kept == "absent" else keys.set("k/1", kept))
+    return revision
+
+
+LOST_WRITES = pytest.mark.parametrize(("lost", "kept"), [(2, 1), (2, "absent"), ("absent", 1)])
+
+
+@LOST_WRITES
+async def test_a_second_read_does_not_hide_a_lost_write_from_the_commit(
+    keys: Keys, proxy: Proxy, lost: Any, kept: Any
+) -> None:
+    proxy.show_lost_state(await write_lost_and_kept(keys, lost, kept))
+    seen: list[list[Any]] = []
+
+    async def copy_value(tx: AsyncTransaction) -> None:
+        items = [await tx.get(proxied, "k/1"), await tx.get(proxied, "k/1")]
+        seen.append(["absent" if item is None else item.value for item in items])
+        tx.set(proxied, "copy", seen[-1][0])
+
+    async with connect(proxy.url) as db:
+        proxied = db.keyspace(keys.name)
+        await db.transaction(copy_value)
+    assert seen == [[lost, kept], [kept, kept]]
+    assert await read(keys, "copy") == kept
+
+
+@LOST_WRITES
+@pytest.mark.parametrize("is_caught", [False, True])
+async def test_a_transaction_does_not_commit_a_scan_of_a_lost_write(
+    keys: Keys, proxy: Proxy, lost: Any, kept: Any, is_caught: bool
+) -> None:
+    proxy.show_lost_state(await write_lost_and_kept(keys, lost, kept))
+    runs = []
+
+    async def copy_value(tx: AsyncTransaction) -> None:
+        runs.append(tx)
+        rows = {}
+        with suppress(HoldfastError) if is_caught else nullcontext():
+            rows = {row.key: row.value async for row in tx.scan(proxied, prefix="k/")}
+        tx.set(proxied, "copy", rows.get("k/1", "absent"))
+
+    async with connect(proxy.url) as db:
+        proxied = db.keyspace(keys.name)
+        await db.transaction(copy_value)
+    assert (len(runs), await read(keys, "copy")) == (2, kept)
 
 
 async def test_fails_a_transaction_whose_query_has_failed(db: AsyncClient, keys: Keys) -> None:

@@ -1,4 +1,5 @@
 import { EventEmitter } from 'node:events';
+import { setImmediate } from 'node:timers/promises';
 import { Caller, toGrant, OpenAccess } from '@holdfast/access';
 import type { Change, OpResult, WatchSink } from '@holdfast/client';
 import { EMPTY_BYTES, utf8 } from '@holdfast/io';
@@ -14,10 +15,11 @@ import { createServices } from '../../test/create-app.ts';
 
 const KEY = utf8('\x02k\0');
 
-/** A response whose reader takes everything at once. */
+/** A response whose reader takes everything at once, unless it `isFull`. */
 class Output extends EventEmitter {
   headersSent = false;
   frames = 0;
+  isFull = false;
 
   writeHead(): void {
     this.headersSent = true;
@@ -25,7 +27,7 @@ class Output extends EventEmitter {
 
   write(): boolean {
     this.frames++;
-    return true;
+    return !this.isFull;
   }
 
   end(): void {}
@@ -70,6 +72,21 @@ it('holds memory for its entries only until they are sent', async () => {
   sinks[0].change({} as Change);
   await expect.poll(() => output.frames).toBe(2);
   expect(memory.total).toBe(0);
+  frames.end();
+});
+
+it('sends the changes that a slow reader has held back as one frame when it reads again', async () => {
+  const { frames, output, sinks } = watchBy(new OpenAccess().authenticate());
+  output.isFull = true;
+  await frames.begin();
+  for (let i = 0; i < 2; i++) {
+    sinks[0].change({} as Change);
+    await setImmediate();
+  }
+  expect(output.frames).toBe(1);
+  output.isFull = false;
+  output.emit('drain');
+  await expect.poll(() => output.frames, { interval: 1 }).toBe(2);
   frames.end();
 });
 

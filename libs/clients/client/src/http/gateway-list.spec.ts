@@ -17,6 +17,7 @@ const failure = (sent: boolean): Outcome => ({ kind: 'failure', sent, reason: ne
 /** The requests that have reached a gateway, in order. */
 let sent: { readonly to: string; readonly end: (outcome: Outcome) => void }[];
 let outcomes: Outcome[];
+let isPaused = false;
 let list: GatewayList;
 let nowMs = 0;
 const send = (): (() => void) => list.send(REQUEST, (outcome) => outcomes.push(outcome));
@@ -31,7 +32,7 @@ beforeEach(() => {
     },
     stream(_request, reader) {
       sent.push({ to, end: (outcome) => reader.closed(outcome) });
-      return { pause: () => undefined, resume: () => undefined, cancel: () => undefined };
+      return { pause: () => (isPaused = true), resume: () => (isPaused = false), cancel: () => undefined };
     },
     close: () => undefined,
   });
@@ -96,4 +97,16 @@ it('opens the next stream at the next gateway', () => {
   list.stream(REQUEST, reader).cancel();
   list.stream(REQUEST, reader);
   expect(route()).toBe('abc');
+});
+
+it('pauses and resumes the stream of its gateway', () => {
+  const stream = list.stream(REQUEST, {
+    opened: () => true,
+    piece: () => undefined,
+    closed: () => undefined,
+  });
+  stream.pause();
+  expect(isPaused).toBe(true);
+  stream.resume();
+  expect(isPaused).toBe(false);
 });

@@ -38,3 +38,19 @@ it.each([0, 40_000])('keeps the first rows that fit into %i bytes, and at least 
   // The place does not send what the sorter would drop.
   expect(sent).toBeLessThan(0.6 * ROWS);
 });
+
+it.each([
+  [
+    [1, 3],
+    [2, 4, 5],
+  ],
+  [
+    [2, 4, 5],
+    [1, 3],
+  ],
+])('keeps the rows of one page after the end of the other, for %j and %j', async (...pages) => {
+  const ahead = { reserve: (bytes: number) => bytes, isLate: () => false };
+  const sorter = new RunSorter(PAGE_ROWS, Infinity, ahead, new Pacer(() => Promise.resolve()));
+  for (const page of pages) await sorter.add(page.map((n) => ({ order: Uint8Array.of(n), text: String(n) })));
+  expect((await sorter.sorted()).map(({ text }) => text).join('')).toBe('12345');
+});

@@ -872,7 +872,8 @@ describe('a backup', () => {
       await client.keyspace('carts').set('brief', 'v', { ttlMs: 3000 });
       await createBackup(backups);
       expect((await verifyBackup(backups, { depth: 'restored' })).problems).toEqual([]);
-      await client.keyspace('carts').delete('k1');
+      // `k9` is the last key.
+      for (const key of ['k1', 'k9']) await client.keyspace('carts').delete(key);
       await client.keyspace('carts').set('k2', 'changed');
       await world.sleep(3000);
       expect((await createBackup(backups, { incremental: true })).bytes).toBeLessThan(10_000);

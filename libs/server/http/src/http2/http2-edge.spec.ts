@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { type ClientHttp2Session, type ClientHttp2Stream, connect, constants } from 'node:http2';
 import { connect as connectSocket, Socket } from 'node:net';
 import { Readable } from 'node:stream';
+import { setImmediate } from 'node:timers/promises';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { HoldfastError } from '@holdfast/wire';
 import Fastify from 'fastify';
@@ -91,6 +92,27 @@ it('sends all of a response whose memory is freed when it is sent', async () => 
   const session = connect(await app.listen({ port: 0, host: '127.0.0.1' }));
   const parts = (await session.request().toArray()) as Buffer[];
   expect(Buffer.concat(parts).toString()).toBe(text);
+  session.close();
+  await app.close();
+});
+
+it('passes on all of a body that its route reads slowly, and of a response in many pieces', async () => {
+  const app = Fastify();
+  app.addContentTypeParser('*', (_request, _payload, done) => done(null));
+  app.post('/', async ({ raw }, reply) => {
+    const pieces: Buffer[] = [];
+    for await (const piece of raw) {
+      pieces.push(piece as Buffer);
+      // In these turns, the buffers on the way fill up.
+      for (let turn = 0; turn < 20; turn++) await setImmediate();
+    }
+    return reply.send(Readable.from(pieces));
+  });
+  addHttp2(app, 1000, NOTHING_DIRECT);
+  const session = connect(await app.listen({ port: 0, host: '127.0.0.1' }));
+  const body = Buffer.alloc(1024 * 1024, 'abc');
+  const stream = session.request({ ':method': 'POST', 'content-type': 'text/x' }).end(body);
+  expect(Buffer.concat((await stream.toArray()) as Buffer[]).equals(body)).toBe(true);
   session.close();
   await app.close();
 });
@@ -251,7 +273,7 @@ describe('a server that checks tokens', () => {
     const responses = Promise.all(Array.from({ length: 200 }, () => textOf(session.request(VALID))));
     let most = 0;
     for (let before = versions.length; versions.length <= 200; before = versions.length) {
-      await new Promise(setImmediate);
+      await setImmediate();
       most = Math.max(most, versions.length - before);
     }
     await responses;

@@ -30,6 +30,12 @@ import {
 
 export { BUNDLES, ROOT, START_MS, WAIT_MS_MAX } from './server-processes.ts';
 
+/**
+ * For an admin process that a test kills during a job, so that the next one takes over soon. Other processes keep the default: a pause
+ * of two thirds of the lease can end an attempt, and a crowded machine causes pauses of more than a second.
+ */
+export const SHORT_JOB_LEASE: Settings = { HOLDFAST_JOB_LEASE_MS: '5000' };
+
 export interface LaunchOptions {
   /** One process instead of five, as with `start --single`, for a test that ends no process. */
   readonly isSingle?: boolean;
@@ -153,13 +159,9 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
     );
   }
 
-  /** Starts one more admin process. These take over each other's jobs after two seconds. */
+  /** Starts one more admin process. */
   addAdmin(settings: Settings = {}): Promise<RunningApp> {
-    return this.#added.startApp('admin', {
-      ...this.#appSettings,
-      HOLDFAST_JOB_LEASE_MS: '2000',
-      ...settings,
-    });
+    return this.#added.startApp('admin', { ...this.#appSettings, ...settings });
   }
 
   /**

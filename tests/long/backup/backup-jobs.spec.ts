@@ -6,7 +6,7 @@ import { promisify } from 'node:util';
 import { SystemRecords } from '@holdfast/access';
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { WAIT_MS_MAX, ROOT, LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { WAIT_MS_MAX, ROOT, LaunchedCluster, SHORT_JOB_LEASE } from '../../framework/launched-cluster.ts';
 import { mayMount, mountSmallDisks } from '../../framework/small-disks.ts';
 import { S3Server } from '../../framework/s3-server.ts';
 import { connect } from '../../framework/patient-client.ts';
@@ -155,17 +155,17 @@ describe('backups as jobs', () => {
         writes.resolve();
         return { until: held.promise };
       };
-      const first = await cluster.replaceAdmin({ HOLDFAST_BACKUP_TO: s3.place('cluster') });
+      const first = await cluster.replaceAdmin({
+        ...SHORT_JOB_LEASE,
+        HOLDFAST_BACKUP_TO: s3.place('cluster'),
+      });
       const job = await cluster.call<Job>(first.url, 'POST', '/v1/backups', {});
       await writes.promise;
       first.child.signal('SIGKILL');
       const second = await cluster.replaceAdmin({ HOLDFAST_BACKUP_TO: s3.place('cluster') });
       held.resolve();
-      // The second process may need more than one attempt.
-      expect(await ended(second.url, job)).toMatchObject({
-        state: 'done',
-        attempts: expect.toSatisfy((count: number) => count >= 2) as number,
-      });
+      // A third attempt means that a process was paused for most of its lease, or that an attempt failed. The log says which.
+      expect(await ended(second.url, job)).toMatchObject({ state: 'done', attempts: 2 });
       const verify = await cluster.call<Job>(second.url, 'POST', '/v1/jobs', { kind: 'backup-verify' });
       expect(await ended(second.url, verify)).toMatchObject({ state: 'done', result: { problems: [] } });
     } finally {

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Client } from '@holdfast/client';
 import { until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
-import { WAIT_MS_MAX, LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { WAIT_MS_MAX, LaunchedCluster, SHORT_JOB_LEASE } from '../../framework/launched-cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 const ROWS = 40_000;
@@ -55,7 +55,7 @@ it('everything comes back into an empty cluster by a job, while an admin process
       expect(backup.state).toBe('done');
     }
     await using target = await LaunchedCluster.start();
-    const first = await target.replaceAdmin(place);
+    const first = await target.replaceAdmin({ ...SHORT_JOB_LEASE, ...place });
     const job = await call(target, first.url, 'restore', { backup: backup.result?.id });
     await watch(target, first.url, job, ['running', ...ends]);
     first.child.signal('SIGKILL');

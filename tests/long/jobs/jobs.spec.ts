@@ -2,7 +2,7 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
-import { WAIT_MS_MAX, ROOT, LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { WAIT_MS_MAX, ROOT, LaunchedCluster, SHORT_JOB_LEASE } from '../../framework/launched-cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 const ROWS = 30_000;
@@ -50,7 +50,7 @@ describe('jobs of real processes', () => {
     );
     await db.indexes.create('default', 'by-city', ['city']);
     await db.close();
-    const first = await cluster.replaceAdmin();
+    const first = await cluster.replaceAdmin(SHORT_JOB_LEASE);
     onTestFinished(() => cluster.restart('admin'));
     const parameters = { keyspace: 'default', index: 'by-city' };
     const { id } = await cluster.call<Job>(first.url, 'POST', '/v1/jobs', {

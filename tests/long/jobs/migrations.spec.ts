@@ -8,7 +8,7 @@ import type { Client } from '@holdfast/client';
 import { until } from '@holdfast/launcher';
 import { OpKind } from '@holdfast/wire';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { ROOT, LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
+import { ROOT, LaunchedCluster, WAIT_MS_MAX, SHORT_JOB_LEASE } from '../../framework/launched-cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 
 const ROWS = 10_000;
@@ -92,7 +92,7 @@ it('holdfast migrate changes each row once after it was killed, beside writers o
 
 it('a job changes each row once after its process was killed', async () => {
   await fill('j');
-  const first = await cluster.replaceAdmin();
+  const first = await cluster.replaceAdmin(SHORT_JOB_LEASE);
   const parameters = { query: 'UPDATE j SET n = n + 1 WHERE TRUE', batch_size: 100 };
   const { id } = await cluster.call<Job>(first.url, 'POST', '/v1/jobs', { kind: 'statement', parameters });
   await untilBegun('j');

@@ -93,7 +93,7 @@ export class RunningJob {
     this.#parts.onTick?.();
     const ageMs = clock.monotonicMs() - this.#renewedAtMs;
     // Also while a renewal is in progress: its response can take longer than the lease.
-    if (ageMs >= leaseMs) this.stop('lost');
+    if (ageMs >= leaseMs) this.#lose();
     else if ((ageMs >= leaseMs / 3 || this.#isChanged) && !this.#updating) void this.#renew();
   }
 
@@ -109,7 +109,7 @@ export class RunningJob {
   }
 
   async #update(rule: (job: JobRecord) => JobRecord): Promise<void> {
-    const { claim, clock, leaseMs, log } = this.#parts;
+    const { claim, clock, leaseMs } = this.#parts;
     const requestedAtMs = clock.monotonicMs();
     const hasProgress = this.#isChanged;
     this.#isChanged = false;
@@ -120,11 +120,17 @@ export class RunningJob {
     } catch (error) {
       // The lease began after the last renewal was sent, so no other process can have claimed the job before this time.
       const isOver = clock.monotonicMs() - this.#renewedAtMs >= leaseMs;
-      if (error instanceof ClaimLostError || isOver) {
-        log.warn({ job: claim.job.id, err: error }, 'another process may take over a job');
-        this.stop('lost');
-      }
+      if (error instanceof ClaimLostError || isOver) this.#lose(error);
       throw error;
     }
+  }
+
+  /** A lost attempt leaves no error in the record, so only the log explains the next one. */
+  #lose(err?: unknown): void {
+    if (this.#stopped !== undefined) return;
+    const { claim, clock, log } = this.#parts;
+    const unrenewedMs = Math.round(clock.monotonicMs() - this.#renewedAtMs);
+    log.warn({ job: claim.job.id, unrenewedMs, err }, 'another process may take over a job');
+    this.stop('lost');
   }
 }

@@ -1,13 +1,6 @@
 import { defineConfig } from 'vitest/config';
 import { applyCanary, CANARY_VARIABLE, readCanary } from './libs/testing/sim/src/bin/canaries.ts';
-import {
-  ALL_TESTS,
-  inFolder,
-  inPackages,
-  inTests,
-  NOT_SOURCES,
-  STAGE_FOLDERS,
-} from './tools/stages/test-folders.ts';
+import { FULL_SCALE_TAG, type Project, PROJECTS } from './tools/stages/test-folders.ts';
 
 /** A limit for what hangs: far above what anything takes, so that a slow or busy machine fails no test. */
 const HANGS_MS = 180_000;
@@ -39,10 +32,22 @@ const fewCollections = {
 /** What needs the machine for itself. */
 const oneByOne = { fileParallelism: false };
 
-const project = (name: string, include: string[], exclude: string[] = [], options = {}) => ({
-  extends: true as const,
-  test: { name, include, exclude: [...NOT_SOURCES, ...exclude], ...shared, ...timeouts, ...options },
-});
+const OPTIONS: Readonly<Record<Project, object>> = {
+  unit: { ...fewCollections, setupFiles: ['tests/framework/unit-setup.ts'] },
+  layering: {},
+  integration: fewCollections,
+  'long-unit': { ...slow, ...fewCollections },
+  'long-integration': slow,
+  'next-version': { ...slow, execArgv: ['--import', './tests/framework/load-next-version.ts'] },
+  e2e: { ...oneByOne, ...slow },
+  browser: slow,
+  deployment: { ...oneByOne, ...slow },
+  guides: slow,
+  operations: { ...oneByOne, ...slow },
+  packages: { ...oneByOne, ...slow },
+  runtimes: slow,
+  'release-tests': slow,
+};
 
 /** Packages export their TypeScript under the `holdfast-source` condition, so no test needs a build. */
 // Not `module`: what Node.js loads by itself gets the same conditions, and some packages have files for bundlers there.
@@ -76,21 +81,10 @@ export default defineConfig({
     chaiConfig: { truncateThreshold: 20_000 },
     // By default, one core stays free, which is half of a small machine.
     maxWorkers: '100%',
-    projects: [
-      project('unit', [ALL_TESTS], [inTests('architecture'), ...inFolder(STAGE_FOLDERS)], {
-        ...fewCollections,
-        setupFiles: ['tests/framework/unit-setup.ts'],
-      }),
-      project('layering', [inTests('architecture')]),
-      project('integration', inFolder('integration'), [], fewCollections),
-      project('long-unit', [inPackages('long')], [], { ...slow, ...fewCollections }),
-      project('long-integration', [inTests('long')], [inTests('long/upgrade')], slow),
-      project('next-version', [inTests('long/upgrade')], [], {
-        ...slow,
-        execArgv: ['--import', './tests/framework/load-next-version.ts'],
-      }),
-      project('e2e', inFolder('e2e'), [], { ...oneByOne, ...slow }),
-      project('release-tests', inFolder('release'), [], slow),
-    ],
+    tags: [{ name: FULL_SCALE_TAG }],
+    projects: Object.entries(PROJECTS).map(([name, files]) => ({
+      extends: true as const,
+      test: { name, ...files, ...shared, ...timeouts, ...OPTIONS[name as Project] },
+    })),
   },
 });

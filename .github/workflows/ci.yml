@@ -15,14 +15,36 @@ concurrency:
 jobs:
   test:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
         with:
           node-version-file: .nvmrc
           cache: npm
-      # The programs of the tests: .ci/run installs the others with pip, micromamba and Go. The runner has Go and a browser.
+      # The programs of the tests: .ci/run installs the others with pip, micromamba and Go. The runner has Go.
+      - uses: actions/setup-python@v5
+        with:
+          python-version: '3.12'
+      - uses: mamba-org/setup-micromamba@v2
+      - run: sudo bash .ci/programs apt
+      # Some tests mount file systems and create namespaces, and CI skips no test.
+      - run: sudo --preserve-env env "PATH=$PATH" bash .ci/run
+
+  # Guides, packages, deployments, other runtimes, the browser, and all generated cases.
+  acceptance:
+    runs-on: ubuntu-latest
+    timeout-minutes: 40
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [operations, deployment, packages, runtimes, guides, browser, full-scale, full-scale-unit, site]
+    steps:
+      - uses: actions/checkout@v4
+      - uses: actions/setup-node@v4
+        with:
+          node-version-file: .nvmrc
+          cache: npm
       - uses: actions/setup-python@v5
         with:
           python-version: '3.12'
@@ -30,9 +52,9 @@ jobs:
       - uses: azure/setup-helm@v4
         with:
           version: v4.2.0
-      - run: sudo bash .ci/programs apt
-      # Some tests mount file systems and create namespaces, and CI skips no test.
-      - run: sudo --preserve-env env "PATH=$PATH" bash .ci/run
+      - run: sudo --preserve-env env "PATH=$PATH" npm test -- "$PART"
+        env:
+          PART: ${{ matrix.part }}
 
   # Known vulnerabilities of what Holdfast runs on; no failure when the registry does not answer.
   audit:

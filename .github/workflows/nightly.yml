@@ -21,8 +21,8 @@ jobs:
           cache: npm
       - run: npm ci --ignore-scripts
       # Other seeds every night: the number of the run is in the log.
-      - run: npm run sim -- --world model --seeds 2000 --once --from $((GITHUB_RUN_NUMBER * 10000)) --jobs 4
-      - run: npm run sim -- --world cluster --seeds 2500 --from $((GITHUB_RUN_NUMBER * 10000)) --jobs 4
+      - run: npm run sim -- --world model --seeds 2000 --once --coverage --from $((GITHUB_RUN_NUMBER * 10000)) --jobs 4
+      - run: npm run sim -- --world cluster --seeds 2500 --coverage --from $((GITHUB_RUN_NUMBER * 10000)) --jobs 4
 
   stages:
     runs-on: ubuntu-latest
@@ -59,7 +59,7 @@ jobs:
           node-version-file: .nvmrc
           cache: npm
       - run: npm ci --ignore-scripts
-      - run: npm test -- unit full-scale long-unit
+      - run: npm test -- expensive full-scale full-scale-unit long-unit unit
         env:
           HOLDFAST_TEST_PROPERTY_SEED: ${{ github.run_number }}
 

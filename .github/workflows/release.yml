@@ -73,8 +73,7 @@ jobs:
       - run: npm ci --ignore-scripts
       - run: npm run build
       - run: npm run package
-      - run: npx vitest run tests/e2e/packages
-      - run: npx vitest run tests/long/python/python-package.spec.ts
+      - run: npx vitest run tests/acceptance/packages tests/acceptance/runtimes/node-versions.spec.ts
       - run: npm run release -- packages
       - run: node tools/release/publish.ts .holdfast/release
       - uses: actions/upload-artifact@v4

@@ -9,7 +9,14 @@ const FOR_TESTS = [...FOR_TOOLS, 'libs', 'infra', 'examples', 'sdks', 'tests/fra
 /** Test programs, which have commands of their own. */
 const PROGRAMS = ['tests/chaos', 'tests/cost', 'tests/maelstrom'];
 /** The folders that decide when a test runs. What two of them share belongs in `tests/framework`. */
-const STAGES = ['tests/unit', 'tests/integration', 'tests/long', 'tests/e2e', 'tests/release'];
+const STAGES = [
+  'tests/unit',
+  'tests/integration',
+  'tests/long',
+  'tests/e2e',
+  'tests/acceptance',
+  'tests/release',
+];
 
 /** Each folder may import from itself, and from these. */
 const ALLOWED = new Map<string, readonly string[]>([

@@ -43,18 +43,19 @@ export function listChecks({ modelSeeds, clusterSeeds, chaosMinutes, isComplete 
     title,
     command: ['npm', 'run', '-s', script, '--', ...options.split(' ')],
   });
+  const coverage = isComplete ? ' --coverage' : '';
   const checks = [
     check(
       'model',
       'The whole API against a reference model, on simulated clusters under faults',
       'sim',
-      `--seeds ${modelSeeds} --from 1000000 --once --jobs 2`,
+      `--seeds ${modelSeeds} --from 1000000 --once --jobs 2${coverage}`,
     ),
     check(
       'simulator',
       'Simulated clusters under faults, each run twice',
       'sim',
-      `--world cluster --seeds ${clusterSeeds} --from 1000000 --jobs 2`,
+      `--world cluster --seeds ${clusterSeeds} --from 1000000 --jobs 2${coverage}`,
     ),
     check(
       'chaos',

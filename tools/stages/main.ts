@@ -7,7 +7,8 @@ import { delimiter, join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { ROOT } from '../root.ts';
 import { longFiles } from './long-files.ts';
-import { REPORTS, type Stage } from './stage.ts';
+import { checkShare } from './shares.ts';
+import { REPORTS, type Stage, type StageContext } from './stage.ts';
 import { GROUPS, STAGES } from './stages.ts';
 import type { StageResult } from './vitest-report.ts';
 
@@ -19,7 +20,7 @@ const USAGE = `Usage: npm test -- [stage or group ...] [options]
 
   --dry-run       print the stages, and run nothing
   --seed N        the first seed of simulations, and that of chaos (default: the one in ${SEED_FILE})
-  --fresh-seeds   run the group seeds with the next seeds, and store them in that file if they pass
+  --fresh-seeds   run the group seeds with the next seeds, require every rare event, and store the seed if all pass
 
 Groups: ${Object.keys(GROUPS).join(', ')} (default: quick)
 Stages: ${NAMES.join(', ')}`;
@@ -28,7 +29,10 @@ const FILES_SHOWN = 5;
 
 interface Row extends StageResult {
   readonly stage: string;
+  readonly processorSeconds: readonly number[];
 }
+
+type Seeds = Pick<StageContext, 'seed' | 'isFresh'>;
 
 function readArguments(args: string[]) {
   const { values, positionals } = parseArgs({
@@ -71,20 +75,25 @@ async function main(argv: string[]): Promise<number> {
     return 0;
   }
   const startedMs = performance.now();
-  const rows = await runPhases(stages, seed);
+  const rows = await runPhases(stages, { seed, isFresh });
   if (groups.includes('check')) printLongFiles();
   else printSlowest(rows);
+  for (const { stage, processorSeconds } of rows) {
+    const warning = checkShare(stage, sum(processorSeconds));
+    if (warning !== undefined) console.log(`warning: ${warning}`);
+  }
   const failed = rows.filter(({ failures }) => failures.length > 0);
   for (const { stage, failures } of failed) console.log(`\nfailed: ${stage}\n${failures.join('\n')}`);
   if (isFresh && failed.length === 0) {
     writeFileSync(join(ROOT, SEED_FILE), `${seed}\n`);
     console.log(`\nThe seeds of CI now start at ${seed}. Commit ${SEED_FILE}.`);
   }
-  console.log(`\n${formatRow('total', startedMs)}\n${formatCounts(rows)}`);
+  const processorSeconds = rows.flatMap((row) => row.processorSeconds);
+  console.log(`\n${formatRow('total', startedMs, processorSeconds)}\n${formatCounts(rows)}`);
   return failed.length > 0 ? 1 : 0;
 }
 
-async function runPhases(stages: readonly Stage[], seed: number): Promise<Row[]> {
+async function runPhases(stages: readonly Stage[], seeds: Seeds): Promise<Row[]> {
   mkdirSync(REPORTS, { recursive: true });
   // Where `.ci/programs` installs.
   const installed = ['programs', 'python', '.'].map((name) => join(ROOT, '.holdfast', name, 'bin'));
@@ -98,7 +107,7 @@ async function runPhases(stages: readonly Stage[], seed: number): Promise<Row[]>
       lanes.map(async (lane) => {
         for (const stage of lane) {
           // A low priority helps only the other lanes, and would let any other program of the machine starve this one.
-          rows.push(await runStage(lanes.length > 1 ? stage : { ...stage, isBackground: false }, seed));
+          rows.push(await runStage(lanes.length > 1 ? stage : { ...stage, isBackground: false }, seeds));
         }
       }),
     );
@@ -106,24 +115,31 @@ async function runPhases(stages: readonly Stage[], seed: number): Promise<Row[]>
   return rows;
 }
 
-async function runStage(stage: Stage, seed: number): Promise<Row> {
+async function runStage(stage: Stage, seeds: Seeds): Promise<Row> {
   const startedMs = performance.now();
-  const result = await stage.run({ stage, seed });
-  console.log(`${formatRow(stage.name, startedMs)}  ${formatCounts([result])}`);
+  const processorSeconds: number[] = [];
+  const onProcessorSeconds = (seconds: number): void => void processorSeconds.push(seconds);
+  const result = await stage.run({ stage, ...seeds, onProcessorSeconds });
+  console.log(`${formatRow(stage.name, startedMs, processorSeconds)}  ${formatCounts([result])}`);
   for (const skip of result.skips) console.log(`  skipped: ${skip}`);
   for (const failure of result.failures) console.log(`  failed: ${failure.split('\n', 1)[0]}`);
-  return { stage: stage.name, ...result };
+  return { stage: stage.name, processorSeconds, ...result };
 }
 
-function formatRow(name: string, startedMs: number): string {
-  return `${name.padEnd(17)}${((performance.now() - startedMs) / 1000).toFixed(1).padStart(7)} s`;
+function formatRow(name: string, startedMs: number, processorSeconds: readonly number[]): string {
+  const format = (seconds: number): string => `${seconds.toFixed(1).padStart(7)} s`;
+  const elapsed = `${name.padEnd(17)}${format((performance.now() - startedMs) / 1000)}`;
+  return processorSeconds.length === 0 ? elapsed : `${elapsed} ${format(sum(processorSeconds))} of processor`;
+}
+
+function sum(numbers: readonly number[]): number {
+  return numbers.reduce((total, number) => total + number, 0);
 }
 
 function formatCounts(results: readonly StageResult[]): string {
-  const sum = (count: (result: StageResult) => number): number =>
-    results.reduce((total, result) => total + count(result), 0);
-  const skipped = sum((result) => result.skipped);
-  const counts = `${sum(({ passed }) => passed)} passed, ${sum(({ failures }) => failures.length)} failed`;
+  const skipped = sum(results.map((result) => result.skipped));
+  const failed = results.flatMap(({ failures }) => failures).length;
+  const counts = `${sum(results.map(({ passed }) => passed))} passed, ${failed} failed`;
   return skipped > 0 ? `${counts}, ${skipped} skipped` : counts;
 }
 

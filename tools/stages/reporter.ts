@@ -3,6 +3,7 @@ import { relative } from 'node:path';
 import { stripVTControlCharacters } from 'node:util';
 import type { Reporter, TestCase, TestModule, TestSpecification, TestSuite, Vitest } from 'vitest/node';
 import { ROOT } from '../root.ts';
+import { FULL_SCALE_TAG } from './test-folders.ts';
 import type { ReportEvent } from './vitest-report.ts';
 
 /** Names the file that receives the events, one JSON object on each line. */
@@ -57,7 +58,7 @@ export default class StageReporter implements Reporter {
     this.#running.delete(pathOf(module));
     this.#progressed();
     const { duration, collectDuration } = module.diagnostic();
-    const tests = [...module.children.allTests()].filter((test) => !isBeyondScale(test));
+    const tests = [...module.children.allTests()].filter((test) => this.#isSelected(test));
     const inState = (state: string): TestCase[] => tests.filter((test) => test.result().state === state);
     const failures = [
       { test: '(outside of the tests)', errors: module.errors() },
@@ -84,6 +85,12 @@ export default class StageReporter implements Reporter {
     setTimeout(() => process.exit(), EXIT_MS_MAX).unref();
   }
 
+  /** A test that the filter of tags omits belongs to another stage, and does not count as skipped. */
+  #isSelected({ tags }: TestCase): boolean {
+    const [filter] = this.#vitest?.config.tagsFilter ?? [];
+    return filter === undefined || tags.includes(FULL_SCALE_TAG) === (filter === FULL_SCALE_TAG);
+  }
+
   #progressed(): void {
     clearTimeout(this.#silence);
     this.#silence = setTimeout(() => {
@@ -107,11 +114,6 @@ function format(errors: readonly ReportedError[]): string {
   return stripVTControlCharacters(
     errors.map(({ message, stack = message, diff = '' }) => `${stack}\n${diff}`.trim()).join('\n'),
   );
-}
-
-/** Such a test is left to the stage `full-scale`, and does not count as skipped. */
-function isBeyondScale(test: TestCase): boolean {
-  return (test.meta() as { readonly isBeyondScale?: boolean }).isBeyondScale === true;
 }
 
 /** The note of `context.skip`, or the reason of `skipIf` in `tests/framework` on the test or one of its suites. */

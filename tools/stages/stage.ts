@@ -4,7 +4,9 @@ import { closeSync, existsSync, globSync, openSync, readFileSync, rmSync } from 
 import { constants, setPriority } from 'node:os';
 import { join, relative } from 'node:path';
 import { ROOT } from '../root.ts';
+import { takeChildrenSeconds } from './processor-time.ts';
 import { REPORT_FILE, TEST_SILENCE_MS } from './reporter.ts';
+import type { Project } from './test-folders.ts';
 import { type ReportEvent, type StageResult, summarize } from './vitest-report.ts';
 
 export interface Stage {
@@ -15,6 +17,8 @@ export interface Stage {
   readonly isBackground?: boolean;
   /** Stages of earlier phases that must run whenever this one does. */
   readonly needs?: readonly string[];
+  /** The projects of Vitest that it runs. */
+  readonly projects?: readonly Project[];
   readonly run: (context: StageContext) => Promise<StageResult>;
 }
 
@@ -22,6 +26,10 @@ export interface StageContext {
   readonly stage: Stage;
   /** The first seed of simulations, and the seed of chaos and fuzzers. */
   readonly seed: number;
+  /** The run tries the next seeds, before they become those of CI. */
+  readonly isFresh: boolean;
+  /** Receives the processor time of each program of the stage, where the system reports it. */
+  readonly onProcessorSeconds: (seconds: number) => void;
 }
 
 export const REPORTS: string = join(ROOT, '.holdfast', 'test');
@@ -41,19 +49,20 @@ type Variables = Readonly<Record<string, string>>;
 export async function runCommand(context: StageContext, command: readonly string[]): Promise<StageResult> {
   const log = join(REPORTS, `${context.stage.name}.log`);
   if (await execute(context, command, log)) return { ...NOTHING, passed: 1 };
-  const repeat = `npm test -- ${context.stage.name} --seed ${context.seed}`;
+  const repeat = context.isFresh
+    ? command.join(' ')
+    : `npm test -- ${context.stage.name} --seed ${context.seed}`;
   return { ...NOTHING, failures: [describeFailure(command, log, repeat)] };
 }
 
-/** A stage that runs projects of `vitest.config.ts`. */
+/** A stage that runs its projects of `vitest.config.ts`. */
 export async function runVitest(
   context: StageContext,
-  projects: readonly string[],
   workers: number,
   options: readonly string[] = [],
   variables: Variables = {},
 ): Promise<StageResult> {
-  const { name } = context.stage;
+  const { name, projects = [] } = context.stage;
   const selected = projects.map((project) => `--project=${project}`);
   const args = [...selected, `--maxWorkers=${workers}`, ...options];
   const { command, log, hasPassed, events } = await executeVitest(context, name, args, variables);
@@ -132,7 +141,7 @@ async function executeVitest(
 
 /** Runs a program with its output in the file `log`, and returns whether it has exited with 0. */
 function execute(
-  { stage }: StageContext,
+  { stage, onProcessorSeconds }: StageContext,
   [program, ...args]: readonly string[],
   log: string,
   variables: Variables = {},
@@ -149,7 +158,11 @@ function execute(
   if (stage.isBackground === true && child.pid !== undefined) lowerPriority(child.pid);
   return new Promise((resolve, reject) => {
     child.on('error', reject);
-    child.on('exit', (code) => resolve(code === 0));
+    child.on('exit', (code) => {
+      const seconds = takeChildrenSeconds();
+      if (seconds !== undefined) onProcessorSeconds(seconds);
+      resolve(code === 0);
+    });
   });
 }
 

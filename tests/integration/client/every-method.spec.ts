@@ -1,7 +1,6 @@
 /** Calls every public method of the client over both transports, with the same expectations. A new method fails it until it is called. */
 import { type ChangeRecord, type Client, OpKind, sql } from '@holdfast/client';
 import { EMPTY_BYTES, nodeId, rangeId, utf8 } from '@holdfast/io';
-import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WAYS } from '../../framework/gateway-cluster.ts';
 import { InProcessCluster } from '../../framework/in-process-cluster.ts';
@@ -294,7 +293,7 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
     expect(await queue.stats()).toMatchObject({ waiting: 0, inFlight: 0, dead: 0 });
   });
 
-  it('feeds changes into a queue', FULL_SCALE_ONLY, async () => {
+  it('feeds changes into a queue', async () => {
     const keys = db.keyspace('default');
     const [feeds, coordination] = [track('Feeds', keys.feeds), track('Coordination', db.coordination)];
     const definition = { queue: 'fed', prefix: 'fed/' };
@@ -476,7 +475,7 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
     ]);
   });
 
-  it('has called every method', FULL_SCALE_ONLY, async () => {
+  it('has called every method', async () => {
     await db.close();
     expect([...surface.keys()].toSorted()).toEqual(PARTS);
     const all = [...surface].flatMap(([part, methods]) => methods.map((name) => `${part}.${name}`));

@@ -2,7 +2,7 @@ import { createLogger } from '@holdfast/telemetry';
 import { afterAll, describe, it } from 'vitest';
 import { BullmqQueue } from '../../../apps/admin/src/jobs/queue/bullmq-queue.ts';
 import { jobConformance } from './job-conformance.ts';
-import { startPostgres, startRedis } from './queue-servers.ts';
+import { startPostgres, startRedis } from '../../framework/queue-servers.ts';
 
 const log = createLogger({ app: 'admin', level: 'silent' });
 

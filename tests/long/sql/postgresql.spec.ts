@@ -7,7 +7,7 @@ import { scaled } from '@holdfast/io/test-scale';
 import { startTestCluster } from '@holdfast/testing';
 import pg from 'pg';
 import { afterAll, beforeAll, expect, it, type TestContext } from 'vitest';
-import { type QueueServer, startPostgres } from '../jobs/queue-servers.ts';
+import { type QueueServer, startPostgres } from '../../framework/queue-servers.ts';
 import { EnginePair } from './engine-pair.ts';
 import { COLUMNS, type Statement, StatementGenerator } from './statement-generator.ts';
 

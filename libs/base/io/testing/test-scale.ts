@@ -12,5 +12,5 @@ export const IS_FULL_SCALE: boolean = SCALE >= 1;
 /** The size of a simulated cluster for tests that do not depend on replication. */
 export const SCALED_NODES: number = IS_FULL_SCALE ? 3 : 1;
 
-/** The options of an expensive test that has no number of cases. The mark tells the reporter that another stage runs the test. */
-export const FULL_SCALE_ONLY: object = IS_FULL_SCALE ? {} : { skip: true, meta: { isBeyondScale: true } };
+/** The options of an expensive test that has no number of cases. `npm test` omits it, and CI selects it by this tag. */
+export const FULL_SCALE_ONLY: object = { tags: ['full-scale-only'], ...(!IS_FULL_SCALE && { skip: true }) };

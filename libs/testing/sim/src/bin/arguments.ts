@@ -10,6 +10,8 @@ export const USAGE = `Usage: npm run sim -- [options]
   --seeds N          run a batch of N seeds, each twice, and sum up the coverage
   --from M           first seed of a batch (default 1)
   --once             run each seed of a batch once, without the check that runs are repeatable
+  --twice N          run only the first N seeds of a batch twice
+  --coverage         fail a batch in which a fault, a workload or a rare event has not occurred; needs hundreds of seeds
   --jobs K           threads of a batch (default 1)
   --world NAME       ${WORLD_NAMES.join(' | ')} (default model): the whole API against a reference model, focused workloads under all faults, large and slow clusters, a leaderless keyspace, or the Raft core alone
   --canary NAME      plant a bug; succeeds when a seed finds it
@@ -27,7 +29,9 @@ export interface Arguments {
   readonly from: number;
   readonly seeds: number;
   readonly jobs: number;
-  readonly once: boolean;
+  /** The number of seeds that run twice. */
+  readonly twice: number;
+  readonly requiresCoverage: boolean;
   readonly canary: string | undefined;
   readonly history: string | undefined;
   /** With a single seed: the decisions that are carried out. */
@@ -48,6 +52,8 @@ export function readArguments(argv: readonly string[]): Arguments {
       canaries: { type: 'boolean' },
       history: { type: 'string' },
       once: { type: 'boolean' },
+      twice: { type: 'string' },
+      coverage: { type: 'boolean' },
       shrink: { type: 'boolean' },
       'keep-faults': { type: 'string' },
       'keep-steps': { type: 'string' },
@@ -71,7 +77,8 @@ export function readArguments(argv: readonly string[]): Arguments {
       ? 1
       : (number('seeds', values.seeds) ?? (known === undefined ? 100 : (known.seedsMax ?? SEEDS_MAX[world]))),
     jobs: number('jobs', values.jobs) ?? 1,
-    once: values.once === true,
+    twice: number('twice', values.twice) ?? (values.once === true ? 0 : Infinity),
+    requiresCoverage: values.coverage === true,
     canary,
     history,
     kept: parseKept(values['keep-faults'], values['keep-steps']),

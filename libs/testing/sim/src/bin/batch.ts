@@ -10,9 +10,9 @@ export interface Batch {
   readonly seeds: number;
   readonly jobs: number;
   readonly canary: string | undefined;
-  /** Seeds run once instead of twice. */
-  readonly once?: boolean;
-  /** Stop at the first seed that fails. Seeds then run once instead of twice. */
+  /** This many of the first seeds run twice, and both runs must be equal. */
+  readonly twice: number;
+  /** Stop at the first seed that fails. */
   readonly untilFailure: boolean;
   readonly onReport: (report: RunReport) => void;
 }
@@ -24,12 +24,8 @@ export interface WorkerTask {
   readonly seeds: number;
   /** One shared counter: the number of seeds that have been taken. */
   readonly taken: Int32Array;
-  readonly times: 'once' | 'twice';
+  readonly twice: number;
   readonly needs: NonNullable<RunOptions['needs']>;
-}
-
-function runsPerSeed({ untilFailure, once = false }: Batch): WorkerTask['times'] {
-  return untilFailure || once ? 'once' : 'twice';
 }
 
 export async function runBatch(batch: Batch): Promise<BatchReport> {
@@ -40,9 +36,8 @@ export async function runBatch(batch: Batch): Promise<BatchReport> {
   };
   // A planted bug needs a thread that has not loaded the code yet, and searches for several run at the same time.
   if (batch.jobs <= 1 && !batch.untilFailure && batch.canary === undefined) {
-    for (let seed = batch.from; seed < batch.from + batch.seeds; seed++) {
-      take(await runWatched(batch.world, seed, {}, runsPerSeed(batch)));
-    }
+    for (let i = 0; i < batch.seeds; i++)
+      take(await runWatched(batch.world, batch.from + i, {}, i < batch.twice ? 'twice' : 'once'));
     return sum;
   }
   const taken = new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
@@ -56,9 +51,9 @@ function runWorker(
   take: (report: RunReport) => void,
   sum: BatchReport,
 ): Promise<void> {
-  const { world, from, seeds, canary } = batch;
+  const { world, from, seeds, twice, canary } = batch;
   const needs = canary === undefined ? [] : readCanary(canary).needs;
-  const task: WorkerTask = { world, from, seeds, taken, needs, times: runsPerSeed(batch) };
+  const task: WorkerTask = { world, from, seeds, taken, needs, twice };
   const worker = new Worker(new URL('./worker.ts', import.meta.url), {
     workerData: task,
     ...(canary !== undefined && plantingOptions(canary)),

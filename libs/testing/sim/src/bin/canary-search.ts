@@ -11,9 +11,9 @@ export interface Finding {
   readonly text: string;
 }
 
-/** The seeds of each world in the fixed part of CI, which must find a planted bug unless its patch has a higher limit. */
+/** The seeds of each world that must find a planted bug unless its patch has a higher limit. */
 export const SEEDS_MAX: Readonly<Record<WorldName, number>> = {
-  model: 6,
+  model: 100,
   cluster: 200,
   large: 3,
   leaderless: 40,
@@ -30,7 +30,7 @@ export async function findCanary(
   jobs: number,
 ): Promise<Finding> {
   const title = `${name} (${world})`.padEnd(46);
-  const search = { world, untilFailure: true, onReport: () => undefined };
+  const search = { world, twice: 0, untilFailure: true, onReport: () => undefined };
   const end = first + seedsMax;
   for (let from = first; from < end;) {
     const [suspect] = (await runBatch({ ...search, from, seeds: end - from, jobs, canary: name })).failures;

@@ -1,4 +1,3 @@
-import { findUncovered } from '../runs/coverage-rule.ts';
 import type { BatchReport, RunReport } from '../runs/report.ts';
 import { formatNumbers, formatSteps, type Kept } from '../runs/mask.ts';
 import { hex, type WorldName } from '../runs/worlds.ts';
@@ -19,24 +18,20 @@ export function printRun(world: WorldName, report: RunReport, canary: string | u
   console.log(`replay\n  npm run sim -- --world ${world} --seed ${seed}${planted}${faults}${steps}\n`);
 }
 
-/** Prints the table of a batch. Returns the expected names that were never counted. */
+/** Prints the table of a batch, with the required events that are `missing`. */
 export function printBatch(
-  world: WorldName,
   batch: BatchReport,
+  missing: readonly string[],
   seconds: number,
-  once: boolean,
-): readonly string[] {
+  twice: number,
+): void {
   console.log('\ncoverage');
   for (const [name, count] of batch.coverage.entries())
     console.log(`  ${String(count).padStart(9)}  ${name}`);
-  const missing = findUncovered(world, batch);
   for (const name of missing) console.log(`    NEVER SEEN  ${name}`);
-  const simulated = batch.simulatedMs / 1000;
   console.log(
-    `\n${batch.seeds} seeds, each ${once ? 'once' : 'twice'}, in ${seconds.toFixed(1)} s: ${(batch.seeds / seconds).toFixed(1)} seeds/s, ` +
-      `${(((once ? 1 : 2) * simulated) / seconds).toFixed(0)} simulated seconds per second, ${batch.ok} operations completed ` +
-      `(${(((once ? 1 : 2) * batch.ok) / seconds).toFixed(0)} per second), ` +
+    `\n${batch.seeds} seeds, ${twice} of them twice, in ${seconds.toFixed(1)} s: ` +
+      `${(batch.simulatedMs / 1000).toFixed(0)} simulated seconds, ${batch.ok} operations completed, ` +
       `${batch.failures.length} failed`,
   );
-  return missing;
 }

@@ -1,5 +1,6 @@
 import { spawnSync } from 'node:child_process';
 import { createWriteStream } from 'node:fs';
+import { findUncovered } from '../runs/coverage-rule.ts';
 import { createMask } from '../runs/mask.ts';
 import type { RunOptions, RunReport } from '../runs/report.ts';
 import { shrink } from '../runs/shrink.ts';
@@ -104,7 +105,8 @@ async function runMany(args: Arguments): Promise<number> {
       if (report.failure !== undefined) printRun(world, report, canary);
     },
   });
-  const missing = printBatch(world, batch, (performance.now() - start) / 1000, args.once);
+  const missing = args.requiresCoverage ? findUncovered(world, batch) : [];
+  printBatch(batch, missing, (performance.now() - start) / 1000, Math.min(args.twice, batch.seeds));
   for (const { seed, failure } of batch.failures) console.log(`  seed ${seed}: ${failure?.invariant ?? ''}`);
   return batch.failures.length === 0 && missing.length === 0 ? 0 : 1;
 }

@@ -96,12 +96,8 @@ const EXPECTED: Readonly<Record<WorldName, readonly string[]>> = {
   ],
 };
 
-/** Smaller batches are not checked for coverage. */
-const COVERAGE_SEEDS_MIN = 200;
-
 /** The faults, workloads and rare events that have not occurred in a batch. */
-export function findUncovered(world: WorldName, { seeds, coverage }: BatchReport): readonly string[] {
-  if (seeds < COVERAGE_SEEDS_MIN) return [];
+export function findUncovered(world: WorldName, { coverage }: BatchReport): readonly string[] {
   const declared = coverage.entries().flatMap(([name]) => (/^(fault|workload): /.test(name) ? [name] : []));
   return [...new Set([...declared, ...EXPECTED[world]])].filter((name) => coverage.count(name) === 0);
 }

@@ -8,7 +8,7 @@ import { ROOT, sharedProcess, WAIT_MS_MAX } from '../../framework/launched-clust
 import { isInstalled } from '../../framework/is-installed.ts';
 import { findExamples, iterateBlocks } from '../../framework/page-examples.ts';
 import { expectOutput } from '../../framework/page-output.ts';
-import { startPostgres } from '../jobs/queue-servers.ts';
+import { startPostgres } from '../../framework/queue-servers.ts';
 
 const PAGE = join(ROOT, 'docs', 'coming-from', 'postgresql.md');
 const run = promisify(execFile);

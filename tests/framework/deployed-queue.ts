@@ -1,9 +1,9 @@
 import { execFileSync } from 'node:child_process';
 import { expect, onTestFinished } from 'vitest';
-import { command } from '../../framework/command.ts';
-import { isInstalled } from '../../framework/is-installed.ts';
-import { LaunchedCluster } from '../../framework/launched-cluster.ts';
-import { skipIf } from '../../framework/skip-if.ts';
+import { command } from './command.ts';
+import { isInstalled } from './is-installed.ts';
+import { LaunchedCluster } from './launched-cluster.ts';
+import { skipIf } from './skip-if.ts';
 import { startRedis } from './queue-servers.ts';
 
 const CLIENT = ['redis-cli', 'valkey-cli'].find(isInstalled) ?? '';

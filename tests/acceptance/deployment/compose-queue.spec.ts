@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { expect, it } from 'vitest';
 import { parse } from 'yaml';
-import { expectJobThroughQueue, NEEDS_REDIS } from './deployed-queue.ts';
+import { expectJobThroughQueue, NEEDS_REDIS } from '../../framework/deployed-queue.ts';
 
 it('runs a job through the queue of compose.bullmq.yaml', NEEDS_REDIS, async () => {
   const file = new URL('../../../infra/docker/compose.bullmq.yaml', import.meta.url);

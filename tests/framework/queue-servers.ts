@@ -3,8 +3,8 @@ import { chownSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { freePorts, until } from '@holdfast/launcher';
-import { isInstalled } from '../../framework/is-installed.ts';
-import { START_MS } from '../../framework/server-processes.ts';
+import { isInstalled } from './is-installed.ts';
+import { START_MS } from './server-processes.ts';
 
 /** A server that a test has started, or the reason why there is none. */
 export type QueueServer = { readonly url: string; stop(): Promise<void> } | { readonly missing: string };

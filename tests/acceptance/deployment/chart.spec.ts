@@ -10,7 +10,7 @@ import { settingsSchema as admin } from '../../../apps/admin/src/settings.ts';
 import { podSettingsSchema } from '../../../apps/data-node/src/pod/pod-settings.ts';
 import { settingsSchema as gateway } from '../../../apps/gateway/src/settings.ts';
 import { skipIf } from '../../framework/skip-if.ts';
-import { expectJobThroughQueue, NEEDS_REDIS } from '../jobs/deployed-queue.ts';
+import { expectJobThroughQueue, NEEDS_REDIS } from '../../framework/deployed-queue.ts';
 
 /** A call that blocks the process escapes the limit of its test. */
 const PROGRAM_MS_MAX = 50_000;

@@ -1,0 +1,14 @@
+/**
+ * The share of each stage in CI, in processor seconds of the machine on which `npm test` takes 160 s. Two cores provide 3,000
+ * seconds in 25 minutes. A share grows only at the expense of another one: a new test displaces a weaker one.
+ */
+export const SHARE_SECONDS: Readonly<Record<string, number>> = {
+  unit: 130,
+};
+
+/** A warning if a stage has taken more than its share. Stages outside of CI have none. */
+export function checkShare(stage: string, processorSeconds: number): string | undefined {
+  const share = SHARE_SECONDS[stage] ?? Infinity;
+  if (processorSeconds <= share) return undefined;
+  return `${stage} took ${processorSeconds.toFixed(0)} processor seconds; its share in tools/stages/shares.ts is ${share}.`;
+}

@@ -1,5 +1,5 @@
 import { cpuUsage, memoryUsage } from 'node:process';
-import { type KeyHeat, type NodeActivity, sealText } from '@holdfast/service';
+import { type KeyHeat, type NodeActivity, type Rotation, sealText } from '@holdfast/service';
 import type { Node } from '@holdfast/store';
 
 /** The counters of the node since its start, and those of the process. */
@@ -24,6 +24,17 @@ export function nodeActivity(node: Node): NodeActivity {
 
 function durations({ sumMs, buckets }: ReturnType<Node['activity']>['reads']): NodeActivity['reads'] {
   return { sumMs, buckets: buckets.map(([upToMs, count]) => [upToMs, count]) };
+}
+
+/** The place of the node in the order in which the members of its cluster pause. */
+export function readRotation(node: Pick<Node, 'peers' | 'status'>): Rotation {
+  const { id, clock } = node.status();
+  const peers = node.peers();
+  return {
+    members: peers.length + 1,
+    position: peers.filter((peer) => peer.id < id).length,
+    timeMs: Date.now() - clock.wallOffsetMs,
+  };
 }
 
 /** Encrypts the sampled keys for readers that have no access to the data. */

@@ -38,7 +38,7 @@ import { DataNodeModule } from './data-node-module.ts';
 import { HoldfastTransport } from './holdfast-transport.ts';
 import { joinCluster } from './join-cluster.ts';
 import { logNode } from './node-log.ts';
-import { type Seal, sealWith } from './node-activity.ts';
+import { readRotation, type Seal, sealWith } from './node-activity.ts';
 import { type Protections, VERSION } from './node-report.ts';
 import { encryptionMetrics } from './metrics/encryption-metrics.ts';
 import { NodeCounts } from './metrics/node-counts.ts';
@@ -54,7 +54,7 @@ import { bothObservers, FlightRecorder } from './tracing/flight-recorder.ts';
 const TRIMMED_SHARE = 0.75;
 
 /** A data node in this process. */
-export interface RunningDataNode extends Running {
+export interface RunningDataNode extends Required<Running> {
   readonly node: Pick<Node, 'status' | 'recordRemoval'>;
 }
 
@@ -204,6 +204,8 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
   }
   return {
     node: transport.node,
+    countRequests: () => transport.node.requestCount,
+    readRotation: () => readRotation(transport.node),
     async stop() {
       stopping.abort();
       duties.close();

@@ -1,6 +1,6 @@
 import type { Server } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { Https, listenWidely } from '@holdfast/http';
+import { HttpRequests, Https, listenWidely } from '@holdfast/http';
 import { type Running, readTls } from '@holdfast/service';
 import type { Logger } from '@holdfast/telemetry';
 import { openGateway } from './open-gateway.ts';
@@ -20,7 +20,9 @@ export async function startGateway(settings: Settings, log: Logger): Promise<Run
   await listenWidely(server, { port: httpPort, host: httpHost }, (address) => gateway.app.listen(address));
   const toNodes = { tls: readTls(settings) !== undefined, token: (clientToken ?? nodeToken) !== undefined };
   log.info({ http: `${httpHost}:${httpPort}`, https: https.isEnabled, auth, seeds, ...toNodes }, 'serving');
+  const requests = gateway.app.get(HttpRequests);
   return {
+    countRequests: () => requests.total,
     async stop() {
       gateway.leave();
       endHttp2();

@@ -14,7 +14,11 @@ export async function startSingle(settings: SingleSettings, log: Logger, fatal: 
   const dataNode = await startDataNode(settings.node, log.child({ part: 'data-node' }), fatal);
   const gateway = await startGateway(settings.gateway, log.child({ part: 'gateway' }));
   const admin = await startAdmin(settings.admin, log.child({ part: 'admin' }));
-  releaseMemoryAfterStart();
+  const workload = {
+    countRequests: () => dataNode.countRequests() + (gateway.countRequests?.() ?? 0),
+    readRotation: dataNode.readRotation,
+  };
+  releaseMemoryAfterStart(workload);
   let isStopping = false;
   // In a cluster that has grown, the node is ready only when a majority is back, which can take any time.
   void (async () => {
@@ -22,6 +26,7 @@ export async function startSingle(settings: SingleSettings, log: Logger, fatal: 
     if (!isStopping) console.error(welcome(settings));
   })();
   return {
+    ...workload,
     async stop() {
       isStopping = true;
       await Promise.all([gateway.stop(), admin.stop()]);

@@ -21,7 +21,11 @@ const SEED_ORDINALS = [0, 1, 2];
  */
 export function startPod(settings: PodSettings, log: Logger, fatal: Fatal): Promise<Running> {
   const pod = new Pod(settings, log, fatal);
-  return Promise.resolve({ stop: () => pod.stop() });
+  return Promise.resolve({
+    countRequests: () => pod.running?.countRequests() ?? 0,
+    readRotation: () => pod.running?.readRotation(),
+    stop: () => pod.stop(),
+  });
 }
 
 interface Member {
@@ -31,6 +35,8 @@ interface Member {
 }
 
 class Pod {
+  /** Undefined until the node has started. */
+  running: RunningDataNode | undefined;
   readonly #settings: PodSettings;
   readonly #log: Logger;
   readonly #fatal: Fatal;
@@ -72,6 +78,7 @@ class Pod {
     if (node === undefined) return undefined;
     const address = places.getAddress(ordinal);
     const running = await startDataNode(this.#nodeSettings(node, address), log, this.#ended);
+    this.running = running;
     const membership = connect([address, ...SEED_ORDINALS.map((other) => places.getAddress(other))]);
     const scaleDown = new ScaleDownReconciler({
       ordinal,

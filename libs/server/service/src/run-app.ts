@@ -36,9 +36,10 @@ export async function runApp<S extends AppSettings>(
   log.info({ afterMs: Math.round(performance.now()) }, 'starting');
   switchLevelBySignal(log);
   reloadBySignal(log);
-  releaseMemoryWhenIdle();
   const { drainMs, leaveMs = 0 } = settings;
-  await runProcess({ log, drainMs: leaveMs + drainMs + CLOSE_MS_MAX }, (fatal) =>
-    start(settings, log, fatal),
-  );
+  await runProcess({ log, drainMs: leaveMs + drainMs + CLOSE_MS_MAX }, async (fatal) => {
+    const running = await start(settings, log, fatal);
+    releaseMemoryWhenIdle(running);
+    return running;
+  });
 }

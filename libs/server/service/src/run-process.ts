@@ -1,9 +1,10 @@
 import type { Logger } from '@holdfast/telemetry';
 import { launched } from './launch.ts';
 import { errorMessage } from './error-message.ts';
+import type { Workload } from './memory/idle-memory.ts';
 
-/** How to stop a started process. */
-export interface Running {
+/** A started process: its workload, and how to stop it. */
+export interface Running extends Workload {
   /** Accepts no new work, finishes running work, and closes. */
   stop(): Promise<void>;
 }

@@ -530,6 +530,11 @@ export class Node {
     return this.#activity.report();
   }
 
+  /** See {@link Activity.requestCount}. */
+  get requestCount(): number {
+    return this.#activity.requestCount;
+  }
+
   /** Asks the other nodes to report when they have written an entry: see `NodeObserver.explainEntry`. */
   explainElsewhere(place: EntryPlace, context: Uint8Array): void {
     this.#explanations.ask(place, context);

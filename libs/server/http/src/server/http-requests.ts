@@ -82,6 +82,13 @@ export class HttpRequests implements MetricSource {
     metrics.add(HTTP_METRICS, this);
   }
 
+  /** The number of all responses. */
+  get total(): number {
+    let total = 0;
+    for (const [latencies] of this.responses()) total += latencies.count;
+    return total;
+  }
+
   get refusals(): Iterable<Refusals> {
     return this.#refusals.values();
   }

@@ -101,6 +101,12 @@ export class Activity implements Service {
     return this.#heat;
   }
 
+  /** The operations that the node has served, and the syncs of its log, which are the work of a follower. */
+  get requestCount(): number {
+    const { requests, turnLoop } = this.#parts;
+    return requests.served.reads.count + requests.served.writes.count + turnLoop.syncs.count;
+  }
+
   /** Estimate of what the range takes on this node, old versions and indexes included. */
   rangeBytes(range: RangeId): number {
     this.#estimateSizes(this.#context.clock.monotonicMs());

@@ -11,6 +11,7 @@ const range = (id: number, leader: number, hasCaughtUp = true) => ({
 });
 const statusOf = (parts: object): NodeStatus =>
   ({
+    id: 1,
     state: 'serving',
     ready: false,
     isMember: true,
@@ -19,6 +20,8 @@ const statusOf = (parts: object): NodeStatus =>
     ...parts,
   }) as unknown as NodeStatus;
 const NONE = new Map<number, never>();
+const DEAD = new Set([3]);
+const peers = () => [{ id: 3, verdict: 'dead' }] as never;
 const refused = { code: 'HF_UNAUTHENTICATED', detail: 'no valid token', atMs: 0 };
 
 describe('the reason why a node is not ready', () => {
@@ -39,17 +42,27 @@ describe('the reason why a node is not ready', () => {
     ],
     [{ ranges: [range(3, 2, false), range(4, 2, false)] }, /^ranges 3, 4 without the latest writes/],
   ])('%j: %s', (parts, reason) => {
-    const found = reasonNotReady(statusOf(parts), NONE, false);
+    const found = reasonNotReady(statusOf(parts), NONE, false, DEAD);
     if (reason instanceof RegExp) expect(found).toMatch(reason);
     else expect(found).toBe(reason);
   });
 
+  it('is the link to a voter that others still reach, or an election if no link is down', () => {
+    const status = statusOf({ ranges: [range(4, 0)] });
+    expect(reasonNotReady(status, NONE, false, new Set())).toBe(
+      'range 4 without a leader: this node has no connection to node 3, which the cluster does not consider down; check the network between them',
+    );
+    expect(reasonNotReady({ ...status, connected: [2, 3] } as never, NONE, false, new Set())).toMatch(
+      /^range 4 without a leader, although this node is connected to all voters/,
+    );
+  });
+
   it('is the refusal of a peer, unless that has accepted the node since', () => {
     const refusals = new Map([[2, refused]]);
-    expect(reasonNotReady(statusOf({ connected: [3] }), refusals, false)).toBe(
+    expect(reasonNotReady(statusOf({ connected: [3] }), refusals, false, DEAD)).toBe(
       'node 2 rejects this node: no valid token (HF_UNAUTHENTICATED); correct HOLDFAST_NODE_TOKEN, or the addresses in its certificate',
     );
-    expect(reasonNotReady(statusOf({ connected: [2] }), refusals, false)).not.toContain('rejects');
+    expect(reasonNotReady(statusOf({ connected: [2] }), refusals, false, DEAD)).not.toContain('rejects');
   });
 });
 
@@ -57,7 +70,7 @@ it('forgets the refusal of a peer that has accepted the node since, and is away 
   const status = statusOf({ connected: [3], ranges: [range(1, 0)] });
   const reasonAfter = (agoMs: number): string | undefined => {
     const refusals = new Map([[2, { ...refused, atMs: performance.now() - agoMs }]]);
-    const node = { isReady: false, status: () => status };
+    const node = { isReady: false, status: () => status, peers };
     return new Readiness(node, refusals, { hasExpired: false }, {} as never).reason;
   };
   expect(reasonAfter(1000)).toMatch(/^node 2 rejects this node/);
@@ -65,7 +78,9 @@ it('forgets the refusal of a peer that has accepted the node since, and is away 
 });
 
 it('names an expired certificate before its effects', () => {
-  expect(reasonNotReady(statusOf({ connected: [] }), NONE, true)).toMatch(/^the certificate .* has expired/);
+  expect(reasonNotReady(statusOf({ connected: [] }), NONE, true, DEAD)).toMatch(
+    /^the certificate .* has expired/,
+  );
 });
 
 it('logs when a node becomes ready, and why it is not for some time', () => {
@@ -80,6 +95,7 @@ it('logs when a node becomes ready, and why it is not for some time', () => {
       return ranges[0].leader !== 0;
     },
     status: () => statusOf({ ranges, ready: ranges[0].leader !== 0 }),
+    peers,
   };
   const readiness = new Readiness(node, NONE, { hasExpired: false }, log as never);
   const checks: readonly (readonly [second: number, leader: number])[] = [

@@ -9,7 +9,7 @@ const ABSENCE_MS = 5000;
 
 /** Whether a node is ready, and why not. Logs when that changes. */
 export class Readiness {
-  readonly #node: Pick<Node, 'isReady' | 'status'>;
+  readonly #node: Pick<Node, 'isReady' | 'status' | 'peers'>;
   readonly #refusals: Refusals;
   readonly #tls: Pick<TlsFiles, 'hasExpired'>;
   readonly #log: Pick<Logger, 'info' | 'warn'>;
@@ -19,7 +19,7 @@ export class Readiness {
   #loggedReason: string | undefined = 'starting';
 
   constructor(
-    node: Pick<Node, 'isReady' | 'status'>,
+    node: Pick<Node, 'isReady' | 'status' | 'peers'>,
     refusals: Refusals,
     tls: Pick<TlsFiles, 'hasExpired'>,
     log: Pick<Logger, 'info' | 'warn'>,
@@ -36,7 +36,8 @@ export class Readiness {
     if (this.#node.isReady) return undefined;
     const sinceMs = performance.now() - REFUSAL_MS_MAX;
     const recent = new Map([...this.#refusals].filter(([, { atMs }]) => atMs >= sinceMs));
-    return reasonNotReady(this.#node.status(), recent, this.#tls.hasExpired);
+    const dead = this.#node.peers().flatMap(({ id, verdict }) => (verdict === 'dead' ? [id] : []));
+    return reasonNotReady(this.#node.status(), recent, this.#tls.hasExpired, new Set(dead));
   }
 
   /** Logs changes until {@link close}. */

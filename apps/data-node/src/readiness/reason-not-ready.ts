@@ -35,11 +35,13 @@ const REMEDIES: Readonly<Partial<Record<string, string>>> = {
  * Why a node is not ready, and what to do, for operators; undefined when it is ready.
  *
  * @param hasExpired its certificate
+ * @param dead the peers that no node reaches, according to gossip
  */
 export function reasonNotReady(
   status: NodeStatus,
   refusals: Refusals,
   hasExpired: boolean,
+  dead: ReadonlySet<number>,
 ): string | undefined {
   const { id, ready, state, isMember, address, recordedAddress = address, connected, ranges } = status;
   if (ready) return undefined;
@@ -65,11 +67,24 @@ export function reasonNotReady(
   // The leaders send it nothing.
   if (recordedAddress !== address)
     return `the cluster connects to node ${id} at ${recordedAddress}, and this process is at ${address}: if both run, this is a copy of its data directory, stop it; if the node has moved, check that the other nodes can reach the new address`;
-  const leaderless = ranges.filter(({ leader }) => leader === 0).map(({ id }) => id);
-  if (leaderless.length > 0)
-    return `${formatList(leaderless)} without a leader: start the nodes that are down; connected: ${connected.join(', ') || 'none'}`;
+  if (ranges.some(({ leader }) => leader === 0)) return describeLeaderless(status, dead);
   const catchingUp = ranges.filter(({ hasCaughtUp }) => !hasCaughtUp).map(({ id }) => id);
   return `${formatList(catchingUp)} without the latest writes, which the node is copying: wait`;
+}
+
+/** A range can also have a leader that only this node cannot reach. */
+function describeLeaderless({ id, connected, ranges }: NodeStatus, dead: ReadonlySet<number>): string {
+  const leaderless = ranges.filter(({ leader }) => leader === 0);
+  const subject = `${formatList(leaderless.map((range) => range.id))} without a leader`;
+  const unreached = [...new Set(leaderless.flatMap(({ voters }) => voters))].filter(
+    (voter) => voter !== id && !connected.includes(voter),
+  );
+  if (unreached.length === 0)
+    return `${subject}, although this node is connected to all voters: wait for the election, and check that they can connect to this node`;
+  const cut = unreached.find((voter) => !dead.has(voter));
+  return cut === undefined
+    ? `${subject}: start the nodes that are down; connected: ${connected.join(', ') || 'none'}`
+    : `${subject}: this node has no connection to node ${cut}, which the cluster does not consider down; check the network between them`;
 }
 
 /** `range 3`, `ranges 3, 4`, `12 ranges (3, 4, 5, 6, 7, …)`. */

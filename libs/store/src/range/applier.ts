@@ -103,6 +103,7 @@ export class Applier {
   #applying = false;
   /** An entry could not be applied, because data that it reads are damaged or because of an exception. A snapshot repairs this. */
   #stuck = false;
+  #hasMissedMerge = false;
   #held = false;
   /** The snapshot of a range that has taken over this one is being installed. Unlike a hold, a repair must not end that. */
   isSuperseded = false;
@@ -214,9 +215,17 @@ export class Applier {
     return this.#toApply.length === 0 && !this.#applying && !this.#stuck && !this.#held && !this.isSuperseded;
   }
 
-  /** Data that an entry reads are damaged here, or there is a {@link failure}. Nothing is applied until a snapshot arrives. */
+  /**
+   * Data that an entry reads are damaged here, there is a {@link failure}, or it {@link hasMissedMerge}. Nothing is applied until a
+   * snapshot arrives.
+   */
   get isStuck(): boolean {
     return this.#stuck;
+  }
+
+  /** It cannot apply a merge, because this node lacks the end of the other range. Nothing is damaged. */
+  get hasMissedMerge(): boolean {
+    return this.#hasMissedMerge;
   }
 
   /** Undefined unless an exception has stopped the replica. It then serves nothing and does not lead, but still votes. */
@@ -410,6 +419,7 @@ export class Applier {
       this.#proposals.upgrade(mark.commandVersion);
       this.#failure = undefined;
       this.#isResumed = false;
+      this.#hasMissedMerge = false;
       this.#stuck = !isReadable;
       this.#hasLocks = isReadable;
       this.#describe(descriptor);
@@ -484,7 +494,7 @@ export class Applier {
     }
     const end = out.findEnd(left, merging.right, step.index, step.term);
     // A snapshot of this range will include the other one.
-    if (end === 'unreachable') this.#stuck = true;
+    if (end === 'unreachable') [this.#stuck, this.#hasMissedMerge] = [true, true];
     return end !== 'reached';
   }
 

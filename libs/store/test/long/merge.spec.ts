@@ -188,6 +188,29 @@ it('a merge is given up when a node does not respond, and both ranges accept wri
   await checkFinalState(world);
 });
 
+it('a node that has missed a merge catches up without reporting damaged data', async () => {
+  const world = new SimulatedCluster().startAll();
+  const writer = world.connect(0);
+  await world.settle(writer.cluster.split('default', 'm/n'));
+  await world.pass(1000);
+  const { range } = leaderFrom(world, 'm/n');
+  const { ranges } = world.servers.find(({ node }) =>
+    [...node!.ranges.values()].every((one) => !one.isLeader),
+  )!.node!;
+  const right = ranges.get(range)!;
+  const left = ranges.findLeftNeighbor(right)!;
+  const merging = writer.cluster.merge('default', 'm/n');
+  // The follower does not reach the end of the right range, so it needs a snapshot of the left one.
+  right.applier.hold(true);
+  await world.settle(merging);
+  await world.scheduler.runUntil(world.scheduler.nowUs + 10_000_000, () => left.applier.isStuck);
+  expect(left.applier.isStuck).toBe(true);
+  await world.pass(10_000);
+  expect([left.applier.isStuck, ranges.get(range)]).toEqual([false, undefined]);
+  expect(world.coverage.count('damaged table repaired')).toBe(0);
+  await checkFinalState(world);
+});
+
 it('a frozen range responds to a read only after the end of its merge', async () => {
   const world = new SimulatedCluster().startAll();
   const { scheduler } = world;

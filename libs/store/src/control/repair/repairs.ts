@@ -28,7 +28,8 @@ export interface RepairsContext {
  * range with keys in its span transfers its leadership, requests a snapshot from the new leader, and applies nothing
  * until it has installed it, even if it is not newer than its own state.
  *
- * A replica that an exception has stopped is replaced in the same way, if the range has a healthy leader.
+ * A replica that an exception has stopped, or that has missed a merge, is replaced in the same way, if the range has a
+ * healthy leader.
  *
  * A table stays in the tree while one of its ranges has no other voter, because most of it is still readable.
  */
@@ -40,6 +41,8 @@ export class Repairs implements Service {
   readonly #damaged = new Map<number, DamagedSpan>();
   /** Ranges under repair, and the ticks since the last step of each. */
   readonly #waited = new Map<Replica, number>();
+  /** Those of them that have not merely missed a merge. */
+  readonly #faulty = new WeakSet<Replica>();
   #busy = false;
   /** Ticks until the next attempt after the disk was full. */
   #ticksPaused = 0;
@@ -69,10 +72,14 @@ export class Repairs implements Service {
     if (spans.length > 0 && this.#mayWork && this.#listUnclaimed().length > 0)
       this.#work(this.#context.tree.excise(() => this.#listUnclaimed()));
     for (const replica of isHealthy ? this.#ranges.due : this.#ranges.values()) {
-      if (replica.applier.isStuck || (spans.length > 0 && touchesAny(replica, spans))) this.#step(replica);
-      else if (this.#waited.delete(replica)) {
-        replica.applier.hold(false);
-        if (!replica.applier.isResumed) this.#context.observer.repaired?.(replica.id);
+      const { applier } = replica;
+      const isDamaged = spans.length > 0 && touchesAny(replica, spans);
+      if (isDamaged || applier.isStuck) {
+        if (isDamaged || !applier.hasMissedMerge) this.#faulty.add(replica);
+        this.#step(replica);
+      } else if (this.#waited.delete(replica)) {
+        applier.hold(false);
+        if (this.#faulty.delete(replica) && !applier.isResumed) this.#context.observer.repaired?.(replica.id);
         this.#ranges.wake(replica);
       }
     }

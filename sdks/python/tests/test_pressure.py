@@ -354,8 +354,11 @@ async def test_calls_are_sent_alone_if_their_pipeline_is_refused(db: AsyncClient
         tenant="limited", grants=[{"role": "write", "keyspace": "default"}], requests_per_second=0.001
     )
     async with connect(token=created.key) as limited:
+        messages = await db.queue(name).receive(max_messages=3, visibility_ms=LONG_MS)
+        for message in messages:
+            message.queue = limited.queue(name)
         # This exhausts the budget, but for the reserve of acknowledgements.
-        messages = await limited.queue(name).receive(max_messages=3, visibility_ms=LONG_MS)
+        await limited.queue(name).stats()
         await asyncio.gather(*(message.acknowledge() for message in messages))
     stats = await db.queue(name).stats()
     assert (stats.waiting, stats.in_flight) == (0, 0)

@@ -4,7 +4,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { HoldfastError } from '@holdfast/wire';
 import { extendRouteConfig, type HttpRequests, type RouteInputs, toAnsweredRequest } from '@holdfast/http';
 import { FastifyResponseWriter } from './exchange/response-writer.ts';
-import { EXCHANGES_TICK_MS, type Exchanges } from './exchange/exchanges.ts';
+import { EXCHANGES_TICK_MS, type Exchanges, type RequestKind } from './exchange/exchanges.ts';
 import type { Dependencies } from './dependencies.ts';
 import { type Admission, SHED } from './admission.ts';
 import { readDeadline } from './request-options.ts';
@@ -25,8 +25,11 @@ declare module 'fastify' {
 const QUEUED_STEP_MS = 50;
 
 /** The requests that renew or end a lease, a lock, a leadership or a delivery. */
-const RENEWAL_TARGET =
+const UPKEEP_TARGET =
   /^\/v1\/(?:leases|keyspaces\/[^/]+\/(?:locks|elections|queues))\/[^?]+:(?:renew|release|resign|extend|acknowledge|retry)$/;
+/** The requests that ask for a new one. */
+const GRANT_TARGET =
+  /^\/v1\/(?:leases|keyspaces\/[^/]+\/(?:locks|elections|queues)\/[^?]+:(?:acquire|campaign|receive))$/;
 
 /**
  * Declares a route whose response lasts, so that it takes no slot of the admission queue.
@@ -66,7 +69,7 @@ export function addAccessGate(fastify: FastifyInstance, parts: AccessGateParts):
     admit(caller, request, reply, { config }) {
       request.exchange = exchanges.begin(caller, new FastifyResponseWriter(request, reply));
       request.caller = request.exchange.caller;
-      exchanges.admit(request.exchange, isRenewal(request));
+      exchanges.admit(request.exchange, classifyRequest(request));
       if (config?.streams === 'events') openWatch(request.caller, reply);
     },
   });
@@ -89,11 +92,11 @@ export function addAccessGate(fastify: FastifyInstance, parts: AccessGateParts):
   if (management !== undefined) tickExchanges(fastify, exchanges, management.clock);
 }
 
-/** Renewals, streams and public routes, such as probes, are exempt. */
+/** The upkeep of grants, streams and public routes, such as probes, are exempt. */
 function awaitAdmission(queue: AdmissionQueue, reply: FastifyReply, handle: () => void): void {
   const { request } = reply;
   const { exchange } = request;
-  if (exchange === undefined || isRenewal(request) || request.routeOptions.config.streams !== undefined)
+  if (exchange === undefined || isUpkeep(request) || request.routeOptions.config.streams !== undefined)
     return handle();
   const admitted: AdmissionRequest = {
     tenant: exchange.caller.tenant,
@@ -115,8 +118,14 @@ export function toQueuedMs(waitedMs: number): number {
 }
 
 /** Whether the request bypasses the admission queue, and can use the reserve of its caller's budget. */
-export function isRenewal({ method, url }: Pick<FastifyRequest, 'method' | 'url'>): boolean {
-  return method === 'POST' && RENEWAL_TARGET.test(url);
+export function isUpkeep({ method, url }: Pick<FastifyRequest, 'method' | 'url'>): boolean {
+  return method === 'POST' && UPKEEP_TARGET.test(url);
+}
+
+/** How the budget of its caller admits the request. */
+export function classifyRequest(request: Pick<FastifyRequest, 'method' | 'url'>): RequestKind {
+  if (isUpkeep(request)) return 'upkeep';
+  return request.method === 'POST' && GRANT_TARGET.test(request.url) ? 'grant' : 'other';
 }
 
 function tickExchanges(fastify: FastifyInstance, exchanges: Exchanges, clock: Pick<Clock, 'schedule'>): void {

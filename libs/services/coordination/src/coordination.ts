@@ -60,10 +60,20 @@ export interface RequestOptions
   extends CallOptions, Pick<Operation, 'tenant' | 'meter' | 'leaseTenant' | 'repeatedSince'> {
   /** For gateways: whether the caller may read all keys with this prefix, in the keyspace of the queue. Default: it may. */
   readonly mayReadPrefix?: ((prefix: string) => boolean) | undefined;
+  /** For gateways: charges the deliveries of the caller. Default: they are free. */
+  readonly deliveryMeter?: DeliveryMeter | undefined;
   /** Set by a gateway: `runSchedule` fails unless the schedule still has this queue, for which the rights were checked. */
   readonly permittedQueue?: string | undefined;
   /** For gateways: who gets the schedule or the feed that the request puts. */
   readonly owner?: Owner | undefined;
+}
+
+/** Charges a receive for its messages, and for their acknowledgements in advance. */
+export interface DeliveryMeter {
+  /** Called before a message is claimed. If it returns false, the receive gets no further one. It must accept the first. */
+  payForMessage(isFirst: boolean): boolean;
+  /** Called when an acknowledgement or a retry has ended deliveries, but not for its repetitions. */
+  refundDeliveries(deliveries: number): void;
 }
 
 /** The options for the requests that are one transaction, which can be repeated under an idempotency key. */

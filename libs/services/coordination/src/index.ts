@@ -13,6 +13,7 @@ export type {
   AcquireRequest,
   Coordination,
   DeadLetterSelection,
+  DeliveryMeter,
   Replaced,
   PurgeRequest,
   Purged,

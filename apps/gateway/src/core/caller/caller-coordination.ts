@@ -252,6 +252,7 @@ export class CallerCoordination implements Coordination {
     return {
       ...this.#bind(options),
       mayReadPrefix: (prefix) => this.#caller.mayReadPrefix(prefix, granted.keyspace),
+      deliveryMeter: this.#caller,
     };
   }
 

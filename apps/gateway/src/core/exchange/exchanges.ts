@@ -11,6 +11,9 @@ import type { Services } from '../caller/services.ts';
 /** Interval of the checks of long exchanges, in milliseconds. */
 export const EXCHANGES_TICK_MS = 1000;
 
+/** Whether a request asks for a grant, or renews or ends one: see `Budget`. */
+export type RequestKind = 'grant' | 'upkeep' | 'other';
+
 export interface ExchangesParts {
   readonly authenticator: Authenticator;
   /** Undefined = no limits and no accounting. */
@@ -60,17 +63,17 @@ export class Exchanges {
    * Counts the request of an exchange. The response gets the rest of the budget as `RateLimit` and `RateLimit-Policy`
    * (draft-ietf-httpapi-ratelimit-headers-10).
    *
-   * @param isRenewal see `Budget.admitRenewal`
    * @throws HoldfastError HF_QUOTA_EXCEEDED beyond the limits of the caller.
    */
-  admit({ caller, responseWriter }: RequestContext, isRenewal = false): void {
+  admit({ caller, responseWriter }: RequestContext, kind: RequestKind = 'other'): void {
     if (this.#accounts === undefined) return;
     caller.countIn(this.#accounts);
     const { budget, usage } = caller;
     if (budget === undefined) return;
     const nowMs = this.#accounts.monotonicMs();
     try {
-      if (isRenewal) budget.admitRenewal(nowMs);
+      if (kind === 'upkeep') budget.admitUpkeep(nowMs);
+      else if (kind === 'grant') budget.admitGrant(nowMs);
       else budget.admit(nowMs);
     } catch (error) {
       if (usage !== undefined) usage.limited++;

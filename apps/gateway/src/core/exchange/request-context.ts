@@ -181,6 +181,11 @@ export class RequestContext {
     if (count > 1) this.caller.budget?.admit(this.#nowMs, count - 1);
   }
 
+  /** Counts the acknowledgements of a transaction, for which their receives have paid. @throws HoldfastError HF_QUOTA_EXCEEDED */
+  admitAcknowledgements(count: number): void {
+    if (count > 0) this.caller.budget?.admitUpkeep(this.#nowMs, count);
+  }
+
   /** Counts work for the request in operations. Call it while the work is done. */
   spendOperations(count: number): void {
     this.caller.budget?.spendOperations(this.#nowMs, count);

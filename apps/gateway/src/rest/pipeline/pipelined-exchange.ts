@@ -13,7 +13,7 @@ import type { AdmissionQueue, AdmissionRequest } from '@holdfast/io';
 import type { OpResult } from '@holdfast/client';
 import { badRequest, DEADLINE_MS_DEFAULT, HoldfastError, type Outcome, isMediaType } from '@holdfast/wire';
 import type { FastifyInstance } from 'fastify';
-import { isRenewal, toQueuedMs } from '../../core/access-gate.ts';
+import { classifyRequest, isUpkeep, toQueuedMs } from '../../core/access-gate.ts';
 import { SHED } from '../../core/admission.ts';
 import type { CallerOperation } from '../../core/caller/caller-client.ts';
 import { MemoryRefusal, SMALL_BODY_BYTES } from '../../core/exchange/held-bytes.ts';
@@ -107,7 +107,7 @@ export class PipelinedExchange
       this.#invalid = toHoldfastError(error);
     }
     this.trace = traces?.startTrace(this.headers);
-    if (isRenewal(this)) return this.start(0);
+    if (isUpkeep(this)) return this.start(0);
     this.#queue =
       this.route === KEY_ROUTE && !hasLeaseOrFence(this.headers) ? admission.keys : admission.requests;
     this.#queue.admit(this);
@@ -232,7 +232,7 @@ export class PipelinedExchange
   #execute(): void {
     const { exchanges, secret } = this.#services;
     try {
-      exchanges.admit(this.exchange, isRenewal(this));
+      exchanges.admit(this.exchange, classifyRequest(this));
       this.exchange.arrived(this.body?.length ?? 0);
       if (this.#invalid !== undefined) this.refuse(this.#invalid);
       else if (this.#route === undefined) this.sendAlone();

@@ -47,7 +47,10 @@ const ACTIONS = [
   'purge',
 ] as const;
 
-/** Queues, which exist from their first message on. Each message costs one operation of the caller's limit. */
+/**
+ * Queues, which exist from their first message on. Each message costs one operation of the caller's limit, and a receive also pays for
+ * the acknowledgements.
+ */
 @Controller('v1/keyspaces/:keyspace/queues/*')
 @Resource({ tag: 'Queues' })
 export class QueueController {
@@ -74,7 +77,8 @@ export class QueueController {
     if (exchange.hasAction('messages')) {
       const request = { ...exchange.target(), ...exchange.query(listMessagesSchema) };
       const { messages, cursor } = await exchange.coordination.listMessages(request, exchange.options());
-      return exchange.respond({ ...showMessages(exchange, messages), cursor });
+      exchange.context.spendOperations(Math.max(0, messages.length - 1));
+      return exchange.respond({ ...showMessages(messages), cursor });
     }
     const queue = exchange.target();
     exchange.query(emptySchema);
@@ -217,7 +221,6 @@ export class QueueController {
       case 'receive': {
         const request = { ...queue, ...exchange.body(receiveSchema) };
         return showMessages(
-          exchange,
           await this.waits.run(exchange, request.waitMs, (options) => coordination.receive(request, options)),
         );
       }
@@ -282,8 +285,7 @@ export class QueueListController {
   }
 }
 
-function showMessages({ context }: CoordinationExchange, messages: readonly MessageInfo[]): object {
-  context.spendOperations(Math.max(0, messages.length - 1));
+function showMessages(messages: readonly MessageInfo[]): object {
   // Truncation can have split a surrogate pair, which strict parsers refuse.
   return { messages: messages.map((message) => ({ ...message, error: message.error?.toWellFormed() })) };
 }

@@ -29,11 +29,14 @@ export function respondToTransaction(
 ): void {
   const {
     operation: { transaction },
+    caller,
     checkPositions,
     hasElse,
     asBase64,
   } = validated;
-  const { succeeded } = result;
+  const { succeeded, replayed } = result;
+  if (succeeded && !replayed && transaction.acknowledge !== undefined)
+    caller.refundDeliveries(transaction.acknowledge.length);
   const { failedCheck: expanded, results } = result.transaction();
   const failedCheck = expanded === undefined ? undefined : checkPositions[expanded];
   if (!succeeded && !hasElse) {

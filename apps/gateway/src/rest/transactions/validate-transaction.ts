@@ -1,3 +1,4 @@
+import type { Caller } from '@holdfast/access';
 import { JSON_TEXT_MEMBERS, listQueueSteps } from '@holdfast/coordination';
 import { utf8 } from '@holdfast/io';
 import { countStatementReads, OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
@@ -28,6 +29,7 @@ type Envelope = z.output<typeof envelopeSchema>;
 /** A valid transaction, and what its response depends on. */
 export interface ValidatedTransaction {
   readonly operation: TransactionOperation;
+  readonly caller: Caller;
   /** For each check of the operation, its position in the body. */
   readonly checkPositions: readonly number[];
   readonly hasElse: boolean;
@@ -48,11 +50,12 @@ export async function validateTransaction(
   const { transaction, checkPositions } = hasLargeDocument(request)
     ? await request.server.longWork.begin(validation)
     : runToEnd(validation);
-  const { checks, success, failure, fences = [] } = transaction;
+  const { checks, success, failure, fences = [], acknowledge = [] } = transaction;
   const steps = [...checks, ...success, ...failure];
   const named = [...fences, ...listQueueSteps(transaction)];
   const { keyspace, key } = steps.at(0) ?? { keyspace: named[0].keyspace, key: utf8(named[0].name) };
-  exchange.admitOperations(steps.length + named.length);
+  exchange.admitOperations(steps.length + named.length - acknowledge.length);
+  exchange.admitAcknowledgements(acknowledge.length);
   if (reads !== undefined) exchange.spendReads(countStatementReads(checks));
   const { idempotencyKey, idempotencyScope, repeatedSince } = readIdempotency(request);
   const deadlineMs = readDeadline(request);
@@ -67,6 +70,7 @@ export async function validateTransaction(
       repeatedSince,
       deadlineMs,
     },
+    caller: exchange.caller,
     checkPositions,
     hasElse: body.else !== undefined,
     asBase64: wantsBase64(request.headers),

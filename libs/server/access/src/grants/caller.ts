@@ -130,6 +130,18 @@ export class Caller {
     if (this.#accounts !== undefined) this.#budget?.spendWritten(this.#accounts.monotonicMs(), bytes);
   }
 
+  /** See `Budget.payForMessage`. */
+  payForMessage(isFirst: boolean): boolean {
+    if (this.#accounts === undefined || this.#budget === undefined) return true;
+    return this.#budget.payForMessage(this.#accounts.monotonicMs(), isFirst);
+  }
+
+  /** See `Budget.refundDeliveries`. */
+  refundDeliveries(deliveries: number): void {
+    if (this.#accounts !== undefined)
+      this.#budget?.refundDeliveries(this.#accounts.monotonicMs(), deliveries);
+  }
+
   /** Changes the operation to what must be sent if it is allowed, and returns it. @throws HoldfastError. */
   permit<T extends RequestedOperation>(
     operation: T,

@@ -47,10 +47,48 @@ describe('a budget', () => {
   });
 });
 
-it('admits a limited number of renewals despite a debt', () => {
-  const budget = new Budget({ requestsPerSecond: 10 }, 0);
-  budget.spendOperations(0, 1000);
-  expect(() => budget.admit(0)).toThrow('HF_QUOTA_EXCEEDED');
-  for (let i = 0; i < 100; i++) budget.admitRenewal(0);
-  expect(() => budget.admitRenewal(0)).toThrow('HF_QUOTA_EXCEEDED');
+describe('the upkeep of grants', () => {
+  it('has a limited reserve despite a debt, which ended deliveries do not use up', () => {
+    const budget = new Budget({ requestsPerSecond: 10 }, 0);
+    budget.spendOperations(0, 1000);
+    expect(() => budget.admit(0)).toThrow('HF_QUOTA_EXCEEDED');
+    budget.admitUpkeep(0, 2000);
+    budget.refundDeliveries(0, 1);
+    budget.admitUpkeep(0);
+    expect(() => budget.admitUpkeep(0)).toThrow('HF_QUOTA_EXCEEDED');
+  });
+
+  it('holds up new grants for about ten seconds at most', () => {
+    const budget = new Budget({ requestsPerSecond: 10 }, 0);
+    budget.admitUpkeep(0, 2000);
+    expect(() => budget.admitGrant(9000)).toThrow('at most 100 new and renewed');
+    budget.admitGrant(10_100);
+  });
+
+  it.each([
+    [10, 3000],
+    [100, 3000],
+    [100, 30_000],
+    [300, 6000],
+  ])('is never refused to a caller with %i requests a second that hoards terms of %i ms', (limit, ttlMs) => {
+    const stepMs = 100;
+    const budget = new Budget({ requestsPerSecond: limit }, 0);
+    // The grants that are renewed in each step of a third of the term.
+    const held = Array<number>(ttlMs / 3 / stepMs).fill(0);
+    const isGranted = (nowMs: number): boolean => {
+      try {
+        budget.admitGrant(nowMs);
+        return true;
+      } catch {
+        return false;
+      }
+    };
+    for (let step = 0; step < 400; step++) {
+      const [nowMs, at] = [step * stepMs, step % held.length];
+      const due = held[at];
+      while (isGranted(nowMs)) held[at]++;
+      for (let i = 0; i < due; i++) budget.admitUpkeep(nowMs);
+    }
+    expect(held.reduce((sum, count) => sum + count)).toBeGreaterThanOrEqual((100 * ttlMs) / 3000);
+  });
 });

@@ -2,17 +2,28 @@ import { HoldfastError } from '@holdfast/wire';
 import type { Limits } from '../grants/principal.ts';
 import { TokenBucket } from './token-bucket.ts';
 
-/** The least rate of renewals and acknowledgements that a principal has beyond its limits. */
-const RENEWALS_PER_SECOND_MIN = 100;
+/** The least rate of upkeep up to which a principal gets new grants. */
+const UPKEEP_PER_SECOND_MIN = 100;
+/** The reserve has a multiple of that rate, because the grants of the last moments are not being renewed yet. */
+const RESERVE_FACTOR = 2;
+/** The capacity of the reserve, and the longest time for which past upkeep holds up new grants. */
+const RESERVE_SECONDS = 10;
 
-/** The limits of a principal and its usage in this gateway. */
+/**
+ * The limits of a principal and its usage in this gateway.
+ *
+ * A *grant* is a delivery, a lock, a leadership or a lease, and its *upkeep* are the requests that renew or end it. A refusal of
+ * upkeep would take the grant away, so upkeep has a reserve beyond the limits, and new grants stop long before that runs out (ADR 0144).
+ */
 export class Budget {
   readonly #requests: TokenBucket | undefined;
   readonly #bytes: TokenBucket | undefined;
   /** Stored bytes have a bucket of their own with the same rate, so that the value of a plain put does not count twice. */
   readonly #written: TokenBucket | undefined;
-  /** Only for requests that keep or end what was granted before, when the other buckets are empty. */
-  readonly #renewals: TokenBucket;
+  /** Admits upkeep. */
+  readonly #reserve: TokenBucket;
+  /** Counts grants and their upkeep, and admits only grants. */
+  readonly #grants: TokenBucket;
   readonly #watchersMax: number;
   /** The header `RateLimit-Policy`, which never changes. */
   readonly policy: string;
@@ -22,7 +33,9 @@ export class Budget {
     this.#requests = requestsPerSecond === undefined ? undefined : new TokenBucket(requestsPerSecond, nowMs);
     this.#bytes = bytesPerSecond === undefined ? undefined : new TokenBucket(bytesPerSecond, nowMs);
     this.#written = bytesPerSecond === undefined ? undefined : new TokenBucket(bytesPerSecond, nowMs);
-    this.#renewals = new TokenBucket(Math.max(RENEWALS_PER_SECOND_MIN, requestsPerSecond ?? 0), nowMs);
+    const upkeepPerSecond = Math.max(UPKEEP_PER_SECOND_MIN, requestsPerSecond ?? 0);
+    this.#grants = new TokenBucket(upkeepPerSecond, nowMs);
+    this.#reserve = new TokenBucket(RESERVE_FACTOR * upkeepPerSecond, nowMs, RESERVE_SECONDS);
     this.#watchersMax = watchers ?? Number.POSITIVE_INFINITY;
     this.policy = [
       ...(this.#requests === undefined ? [] : [`"requests";q=${quota(this.#requests)};w=1`]),
@@ -55,14 +68,49 @@ export class Budget {
     requests?.spend(nowMs, operations);
   }
 
+  /** Like {@link admit}, for a request for a new grant. It is also refused while earlier grants need too much upkeep. */
+  admitGrant(nowMs: number): void {
+    const retryAfterMs = this.#requests === undefined ? 0 : this.#grants.waitMs(nowMs, 1);
+    if (retryAfterMs > 0) {
+      const detail = `at most ${this.#grants.perSecond} new and renewed deliveries, locks and leases per second; hold fewer, or for longer terms`;
+      throw new HoldfastError('HF_QUOTA_EXCEEDED', { detail, retryAfterMs });
+    }
+    this.admit(nowMs);
+    this.#countGrants(nowMs, 1);
+  }
+
   /**
-   * Like {@link admit}, for a request that renews or ends a lease, a lock or a delivery. A debt from other requests must not take
-   * these away, so they have a reserve.
+   * Pays for a message of a receive and for its acknowledgement, if the budget covers both. The request has paid for its first
+   * message, whose acknowledgement can become a debt.
    */
-  admitRenewal(nowMs: number): void {
-    if (this.#renewals.waitMs(nowMs, 1) > 0) return this.admit(nowMs);
-    this.#renewals.spend(nowMs, 1);
-    if (this.#requests?.waitMs(nowMs, 1) === 0) this.#requests.spend(nowMs, 1);
+  payForMessage(nowMs: number, isFirst: boolean): boolean {
+    const requests = this.#requests;
+    if (requests === undefined) return true;
+    if (!isFirst && (requests.level(nowMs) < 2 || this.#grants.level(nowMs) < 1)) return false;
+    requests.spend(nowMs, isFirst ? 1 : 2);
+    if (!isFirst) this.#countGrants(nowMs, 1);
+    return true;
+  }
+
+  /** Like {@link admit}, for upkeep. It uses the other limits only when the reserve is exhausted. */
+  admitUpkeep(nowMs: number, operations = 1): void {
+    if (this.#reserve.level(nowMs) < operations) this.admit(nowMs, operations);
+    else this.#reserve.spend(nowMs, operations);
+    this.#countGrants(nowMs, operations);
+  }
+
+  /**
+   * Undoes {@link admitUpkeep} for deliveries that have been ended, because their receives have paid for that. Call it only when the
+   * cluster has confirmed the end, which it does once for each delivery.
+   */
+  refundDeliveries(nowMs: number, deliveries: number): void {
+    this.#reserve.spend(nowMs, -deliveries);
+    this.#grants.spend(nowMs, -deliveries);
+  }
+
+  #countGrants(nowMs: number, count: number): void {
+    const grants = this.#grants;
+    grants.spend(nowMs, Math.min(count, grants.level(nowMs) + RESERVE_SECONDS * grants.perSecond));
   }
 
   /** Counts the cost of an operation in addition to its request. */

@@ -1,6 +1,6 @@
 /**
- * A token bucket with a refill of `perSecond` tokens and a capacity for one second (at least one token). In any period,
- * at most `perSecond x (seconds + 1)` tokens are used, except for debts.
+ * A token bucket with a refill of `perSecond` tokens and a capacity for `burstSeconds` (at least one token). In any period,
+ * at most `perSecond x (seconds + burstSeconds)` tokens are used, except for debts.
  */
 export class TokenBucket {
   readonly perSecond: number;
@@ -9,9 +9,9 @@ export class TokenBucket {
   #atMs: number;
 
   /** @param nowMs of a monotonic clock, here and in all methods */
-  constructor(perSecond: number, nowMs: number) {
+  constructor(perSecond: number, nowMs: number, burstSeconds = 1) {
     this.perSecond = perSecond;
-    this.capacity = Math.max(1, perSecond);
+    this.capacity = Math.max(1, perSecond * burstSeconds);
     this.#level = this.capacity;
     this.#atMs = nowMs;
   }

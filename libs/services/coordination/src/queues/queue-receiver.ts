@@ -36,6 +36,9 @@ export interface Demand {
 interface Waiter extends Demand {
   readonly tenant: number | undefined;
   readonly mayReadPrefix: RequestOptions['mayReadPrefix'];
+  readonly deliveryMeter: RequestOptions['deliveryMeter'];
+  /** The messages that it has paid for. They count for the next claim if one has a conflict. */
+  paid: number;
   /** When the request arrived, by the monotonic clock. */
   readonly arrivedMs: number;
   /** Its wait is over, so the next poll that finds nothing ends it. */
@@ -83,7 +86,7 @@ export class QueueReceiver {
 
   receive(
     demand: Demand,
-    { signal, tenant, mayReadPrefix, deadlineMs = this.#transport.deadlineMs }: RequestOptions,
+    { signal, tenant, mayReadPrefix, deliveryMeter, deadlineMs = this.#transport.deadlineMs }: RequestOptions,
   ): Promise<readonly ReceivedMessage[]> {
     const { clock } = this.#transport;
     return new Promise((resolve, reject) => {
@@ -100,6 +103,8 @@ export class QueueReceiver {
         ...demand,
         tenant,
         mayReadPrefix,
+        deliveryMeter,
+        paid: 0,
         arrivedMs: clock.monotonicMs(),
         isLast: demand.waitMs === 0,
         emptyPolls: 0,
@@ -242,6 +247,7 @@ export class QueueReceiver {
         const runsAlone = mustRunAlone(next);
         if (own.length > 0 && (runsAlone || own[0].runsAlone)) break;
         if (overflowBytes > POLL_BYTES || !permits(waiter, next, own.length === 0)) break;
+        if (!pay(waiter, own.length + 1)) break;
         overflowBytes += readOverflowBytes(next.overflow);
         segment.shift();
         writer.forgetPlace(next);
@@ -381,4 +387,12 @@ function permits(waiter: Waiter, message: Message, isEmpty: boolean): boolean {
     if (isEmpty) waiter.settle(asError(error));
     return false;
   }
+}
+
+/** Whether the request has paid for so many messages, or can pay for the last of them now. */
+function pay(waiter: Waiter, messages: number): boolean {
+  if (messages <= waiter.paid) return true;
+  if (waiter.deliveryMeter?.payForMessage(messages === 1) === false) return false;
+  waiter.paid = messages;
+  return true;
 }

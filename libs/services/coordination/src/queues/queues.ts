@@ -124,12 +124,13 @@ export class Queues {
   async acknowledge(delivery: Delivery, call: Call, options: WriteOptions): Promise<void> {
     const receipt = parseReceipt(delivery.receipt);
     const write: QueueChange['write'] = (writer, _, refusal) => writer.acknowledge(receipt, refusal);
-    await this.#commit(
+    const { replayed } = await this.#commit(
       await this.findDelivery(delivery, call),
       { messages: 0, bytes: 0, receipt: receipt.text, write },
       call,
       options,
     );
+    if (replayed !== true) call.options.deliveryMeter?.refundDeliveries(1);
   }
 
   async extend(delivery: Delivery, visibilityMs: number, call: Call): Promise<void> {
@@ -145,7 +146,7 @@ export class Queues {
     if (delayMs !== undefined) checkInteger('the delay', delayMs, 0, DELAY_MS_MAX);
     if (dead && delayMs !== undefined) throw badRequest('a dead letter has no delay');
     const error = request.error?.slice(0, ERROR_CHARS_MAX).toWellFormed();
-    return this.#changeDelivery(request, call, (writer, { message }, nowMs) => {
+    const isDead = await this.#changeDelivery(request, call, (writer, { message }, nowMs) => {
       const waitMs = delayMs ?? computeBackoffMs(message);
       const { attempts = 1 } = message;
       const returned = keepsAttempt
@@ -153,6 +154,8 @@ export class Queues {
         : { ...message, error, timeouts: undefined };
       return writer.fail(returned, dead ? undefined : nowMs + waitMs + Math.sign(waitMs), nowMs);
     });
+    call.options.deliveryMeter?.refundDeliveries(1);
+    return isDead;
   }
 
   /** Returns the ids of the dead letters that it has removed. */
@@ -297,7 +300,12 @@ export class Queues {
   }
 
   /** A request with an idempotency key needs a transaction of its own. */
-  async #commit(keys: QueueKeys, change: QueueChange, call: Call, options: WriteOptions): Promise<MessageId> {
+  async #commit(
+    keys: QueueKeys,
+    change: QueueChange,
+    call: Call,
+    options: WriteOptions,
+  ): Promise<MessageId & { readonly replayed?: boolean }> {
     if (options.idempotencyKey === undefined) {
       const name = `${options.tenant} ${options.deadlineMs} ${keys.id}`;
       const commits =
@@ -312,9 +320,9 @@ export class Queues {
     }
     const writer = new QueueWriter(new Draft(), keys);
     change.write(writer, 0, receiptStale);
-    const { revision } = await call.commit(writer.finish(), options);
+    const { revision, replayed } = await call.commit(writer.finish(), options);
     this.committed(keys, writer);
-    return { revision, index: 0 };
+    return { revision, index: 0, replayed };
   }
 
   /** Takes a message out of its delivery, and lets `place` put it somewhere. */

@@ -48,6 +48,8 @@ export interface ScanLimits {
 export interface Commit extends TransactionAnswer {
   readonly succeeded: boolean;
   readonly revision: number;
+  /** This is the recorded result of an earlier request with the same idempotency key. */
+  readonly replayed: boolean;
 }
 
 /** The operations of one request. They share its deadline, its signal and its tenant. */
@@ -176,7 +178,8 @@ export class Call {
     const { failedCheck, results } = result.transaction();
     const refusal = failedCheck === undefined ? undefined : draft.refusals[failedCheck];
     if (refusal !== undefined) throw refusal();
-    return { succeeded: result.succeeded, revision: result.revision, failedCheck, results };
+    const { succeeded, revision, replayed } = result;
+    return { succeeded, revision, replayed, failedCheck, results };
   }
 }
 

@@ -107,6 +107,23 @@ describe('RaftInvariants', () => {
     },
   );
 
+  it.each([
+    [true, []],
+    [false, ['candidacy-synced-before-sent']],
+  ])(
+    'checks a request for votes that outlives its replica against the disk: synced %s',
+    (isSynced, violations) => {
+      const { node, found } = running();
+      const request = message(MessageKind.voteRequest, two, one, { term: 2 });
+      const candidacy = ready({ hardState: hard(2, two), messagesAfterPersist: [request] });
+      node(two).ready(group, candidacy);
+      node(two).removed(group);
+      if (isSynced) node(two).persisted(group, candidacy);
+      node(two).sent(request);
+      expect(found()).toEqual(violations);
+    },
+  );
+
   it.each<[string, (world: ReturnType<typeof checker>) => void, () => ReturnType<typeof checker>]>([
     ['one-leader-per-term', ({ node }) => node(two).role(group, 'leader', 1, two), running],
     ['leader-completeness', ({ node }) => node(three).role(group, 'leader', 2, three), committed],

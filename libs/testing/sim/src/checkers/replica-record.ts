@@ -95,6 +95,8 @@ export class ReplicaRecord {
   readonly inherited = new Map<Message, number>();
   /** Readies without a reported sync, oldest first. */
   #inStorage: Ready[] = [];
+  /** Those of the deleted predecessor. Their entries are void, but their terms and votes bind this replica once they are synced. */
+  #inheritedReadies: readonly Ready[] = [];
 
   constructor(node: NodeId) {
     this.node = node;
@@ -113,6 +115,7 @@ export class ReplicaRecord {
     next.alive = this.alive;
     for (const message of this.#inStorage.flatMap((ready) => ready.messagesAfterPersist))
       next.inherited.set(message, this.synced.last);
+    next.#inheritedReadies = this.#inStorage;
     return next;
   }
 
@@ -128,6 +131,12 @@ export class ReplicaRecord {
    * @param committed the content of snapshots
    */
   sync(ready: Ready, committed: ChainedLog): boolean {
+    const { hardState } = ready;
+    if (hardState !== undefined && this.#inheritedReadies.includes(ready)) {
+      const { term, vote } = this.hardState;
+      if (hardState.term > term || (hardState.term === term && vote === 0))
+        this.hardState = { ...hardState, commit: this.hardState.commit };
+    }
     if (!this.#inStorage.includes(ready)) return true;
     for (let first = this.#inStorage.shift(); first !== undefined; first = this.#inStorage.shift()) {
       this.#store(first, committed);

@@ -35,10 +35,14 @@ export async function createProgram(output: Output, name?: string): Promise<Comm
   return program;
 }
 
-/** Errors of usage are thrown. That includes a repeated option, of which Commander would silently use the last value. */
+/**
+ * Errors of usage are thrown. That includes a repeated option, of which Commander would silently use the last value, unless the option
+ * takes a list or its description ends with `repeatable`.
+ */
 function makeStrict(command: Command): void {
   command.exitOverride();
-  for (const option of command.options.filter(({ required, variadic }) => required && !variadic)) {
+  for (const option of command.options) {
+    if (!option.required || option.variadic || option.description.endsWith('repeatable')) continue;
     const event = `option:${option.name()}`;
     let uses = 0;
     command.on(event, () => {

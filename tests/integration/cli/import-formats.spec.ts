@@ -89,6 +89,12 @@ it(
   },
 );
 
+it('takes the types of several columns from repeated options', async () => {
+  const types = ['--type', 'a=string', '--type', 'b=string'];
+  expect(await load('a.csv', 'id,a,b\n1,2,3\n', '--key', 'id', ...types)).toMatchObject({ code: 0 });
+  expect(await readRows()).toMatchObject([{ value: { id: 1, a: '2', b: '3' } }]);
+});
+
 it('takes the types of CSV from the schema, which refuses invalid rows', async () => {
   const schema = {
     type: 'object',

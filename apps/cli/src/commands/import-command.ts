@@ -284,8 +284,8 @@ async function writeRows(
   }
 }
 
-function parseFields(text: string, before: readonly string[] = []): readonly string[] {
-  return [...before, ...text.split(',').map(nonEmpty)];
+function parseFields(text: string): readonly string[] {
+  return text.split(',').map(nonEmpty);
 }
 
 function parseType(

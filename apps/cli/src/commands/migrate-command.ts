@@ -90,8 +90,8 @@ function readDirectory(directory: string): readonly Migration[] {
 }
 
 /** Parses a list such as `3,0004`. */
-function numbers(text: string, earlier: readonly number[] = []): readonly number[] {
-  return [...earlier, ...text.split(',').map((one) => wholeNumber(0, Number.MAX_SAFE_INTEGER)(one))];
+function numbers(text: string): readonly number[] {
+  return text.split(',').map((one) => wholeNumber(0, Number.MAX_SAFE_INTEGER)(one));
 }
 
 function printStates(states: readonly MigrationState[], json: boolean | undefined, output: Output): void {

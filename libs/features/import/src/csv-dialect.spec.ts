@@ -49,6 +49,18 @@ describe.each([1, 1000])('CSV in chunks of %i bytes', (size) => {
       '{"a":"1,5","b":1.234,"c":1234.5,"d":"1.5"}',
       { decimal: '.' },
     ],
+    [
+      'a given decimal point, and strings in quotes',
+      'a,b\n1.125,"1,200"',
+      '{"a":1.125,"b":"1,200"}',
+      { decimal: '.' },
+    ],
+    [
+      'thousands in quotes, in a column that must have numbers',
+      'a,b\n1.125,"1,200"',
+      '{"a":1.125,"b":1200}',
+      { decimal: '.', types: new Map([['b', 'number']]) },
+    ],
   ])('is read with %s', async (...[, file, expected, options]) => {
     expect(await read(file, options)).toBe(expected);
   });

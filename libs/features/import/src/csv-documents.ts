@@ -68,8 +68,9 @@ export async function inferColumns(
     } else if (cells.length === names.length) {
       for (const [i, cell] of cells.entries()) {
         if (isNull(cell, options)) continue;
-        // Quotes that the delimiter requires do not mark a number as text.
-        inferences[i].add(cell.text.includes(delimiter) ? { ...cell, isQuoted: false } : cell);
+        // Quotes mark a number as text, unless its decimal separator is also the delimiter and requires them.
+        const needsQuotes = delimiter === options.decimal && cell.text.includes(delimiter);
+        inferences[i].add(needsQuotes ? { ...cell, isQuoted: false } : cell);
       }
     }
   }

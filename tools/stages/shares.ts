@@ -3,7 +3,27 @@
  * seconds in 25 minutes. A share grows only at the expense of another one: a new test displaces a weaker one.
  */
 export const SHARE_SECONDS: Readonly<Record<string, number>> = {
+  programs: 30,
+  types: 100,
+  page: 5,
+  bundles: 10,
+  format: 10,
+  lint: 80,
+  layering: 15,
   unit: 130,
+  integration: 130,
+  expensive: 260,
+  e2e: 330,
+  'long-unit': 380,
+  'long-integration': 740,
+  'next-version': 20,
+  chaos: 90,
+  'sim-cluster': 300,
+  'sim-model': 240,
+  'sim-large': 50,
+  'sim-dynamodb': 35,
+  'sim-leaderless': 25,
+  'sim-raft': 15,
 };
 
 /** A warning if a stage has taken more than its share. Stages outside of CI have none. */

@@ -68,13 +68,13 @@ const CI: readonly Stage[] = [
   vitest('next-version', COMPUTE, 1),
 
   // The numbers of seeds follow the planted bugs that each world finds in a second: ADR 0139.
-  simulate('large', { seeds: 3, twice: 0 }),
+  simulate('large', { seeds: 2, twice: 0 }),
   simulate('model', { seeds: 24, twice: 2 }),
   simulate('leaderless', { seeds: 30, twice: 2 }),
-  simulate('dynamodb', { seeds: 20, twice: 1 }),
-  simulate('raft', { seeds: 400, twice: 40, coverageSeeds: 400 }),
+  simulate('dynamodb', { seeds: 16, twice: 1 }),
+  simulate('raft', { seeds: 300, twice: 30, coverageSeeds: 400 }),
   // Last, because its many short seeds keep every core busy after the other lane has ended.
-  simulate('cluster', { seeds: 120, twice: 4, coverageSeeds: 260 }),
+  simulate('cluster', { seeds: 200, twice: 4, coverageSeeds: 260 }),
 ];
 
 /** What users see of the product apart from its data, and all generated cases. Each stage can run alone. */

@@ -42,6 +42,7 @@ const OPTIONS: Readonly<Record<Project, object>> = {
   e2e: { ...oneByOne, ...slow },
   browser: slow,
   deployment: { ...oneByOne, ...slow },
+  features: slow,
   guides: slow,
   operations: { ...oneByOne, ...slow },
   packages: { ...oneByOne, ...slow },

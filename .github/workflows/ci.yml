@@ -38,7 +38,19 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        part: [operations, deployment, packages, runtimes, guides, browser, full-scale, full-scale-unit, site]
+        part:
+          [
+            operations,
+            deployment,
+            packages,
+            runtimes,
+            features,
+            guides,
+            browser,
+            full-scale,
+            full-scale-unit,
+            site,
+          ]
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4

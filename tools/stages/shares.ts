@@ -1,26 +1,26 @@
 /**
- * The share of each stage in CI, in processor seconds of the machine on which `npm test` takes 160 s. Two cores provide 3,000
- * seconds in 25 minutes. A share grows only at the expense of another one: a new test displaces a weaker one.
+ * The share of each stage in CI, in processor seconds. Two cores provide 3,000 seconds in 25 minutes, and a fast machine needs two
+ * thirds of them. A share grows only at the expense of another one: a new test displaces a weaker one.
  */
 export const SHARE_SECONDS: Readonly<Record<string, number>> = {
-  programs: 30,
+  programs: 40,
   types: 100,
   page: 5,
   bundles: 10,
-  format: 10,
+  format: 5,
   lint: 80,
-  layering: 15,
-  unit: 130,
-  integration: 130,
-  expensive: 260,
-  e2e: 330,
-  'long-unit': 380,
-  'long-integration': 740,
-  'next-version': 20,
-  chaos: 90,
-  'sim-cluster': 300,
-  'sim-model': 240,
-  'sim-large': 50,
+  layering: 25,
+  unit: 110,
+  integration: 120,
+  expensive: 300,
+  e2e: 270,
+  'long-unit': 350,
+  'long-integration': 750,
+  'next-version': 25,
+  chaos: 110,
+  'sim-cluster': 370,
+  'sim-model': 220,
+  'sim-large': 35,
   'sim-dynamodb': 35,
   'sim-leaderless': 25,
   'sim-raft': 15,

@@ -68,8 +68,8 @@ const CI: readonly Stage[] = [
   vitest('next-version', COMPUTE, 1),
 
   // The numbers of seeds follow the planted bugs that each world finds in a second: ADR 0139.
-  simulate('large', { seeds: 2, twice: 0 }),
-  simulate('model', { seeds: 24, twice: 2 }),
+  simulate('large', { seeds: 1, twice: 0 }),
+  simulate('model', { seeds: 16, twice: 2 }),
   simulate('leaderless', { seeds: 30, twice: 2 }),
   simulate('dynamodb', { seeds: 16, twice: 1 }),
   simulate('raft', { seeds: 300, twice: 30, coverageSeeds: 400 }),
@@ -83,6 +83,7 @@ const ACCEPTANCE: readonly Stage[] = [
   vitest('deployment', WITH_PROGRAMS, 1),
   vitest('packages', WITH_PACKAGES, 1),
   vitest('runtimes', WITH_PACKAGES, CORES),
+  vitest('features', PROCESSES, CORES),
   vitest('guides', WITH_PROGRAMS, CORES + 1),
   vitest('browser', WITH_PROGRAMS, CORES),
   // The fixtures of integration tests depend on the scale too, so all of them run.

@@ -24,6 +24,7 @@ export const PROJECTS = {
   e2e: files(inFolder('e2e')),
   browser: files([inTests('acceptance/browser')]),
   deployment: files([inTests('acceptance/deployment')]),
+  features: files([inPackages('acceptance'), inTests('acceptance/features')]),
   guides: files([inTests('acceptance/guides')]),
   operations: files([inTests('acceptance/operations')]),
   packages: files([inTests('acceptance/packages')]),

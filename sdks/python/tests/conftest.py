@@ -1,4 +1,4 @@
-"""These tests need a cluster, which tests/e2e/python/python-client.spec.ts starts and controls."""
+"""These tests need a cluster, which tests/framework/python-scenarios.ts starts and controls."""
 
 import os
 from collections.abc import Iterator

@@ -1,13 +1,27 @@
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { decodeMembership, MEMBERSHIP_KEY, MEMBERSHIP_KEYSPACE } from '@holdfast/catalog';
+import type { KeyspaceId } from '@holdfast/io';
 import { until } from '@holdfast/launcher';
+import { OpKind } from '@holdfast/wire';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { CLUSTER, NpmStart, START } from '../../framework/npm-start.ts';
+import { connectToNodes } from '../../framework/patient-client.ts';
 
 let npm: NpmStart;
 beforeAll(async () => {
   npm = await NpmStart.ready();
+  // A new cluster can be ready before it has recorded the ids of its disks, without which it cannot notice the loss of one.
+  await using db = await connectToNodes(`holdfast://127.0.0.1:${npm.environment['HOLDFAST_NODE_1_PORT']}`);
+  await until('the disks are recorded', WAIT_MS_MAX, async () => {
+    const { value } = await db.execute({
+      kind: OpKind.get,
+      keyspace: MEMBERSHIP_KEYSPACE as KeyspaceId,
+      key: MEMBERSHIP_KEY,
+    });
+    return decodeMembership(value).nodes.every(({ diskId }) => diskId !== 0);
+  });
 });
 afterAll(() => npm[Symbol.asyncDispose]());
 

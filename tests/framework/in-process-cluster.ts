@@ -79,7 +79,8 @@ export class InProcessCluster extends RealTimeCluster implements GatewayCluster 
 
 async function startGateway(nodes: TestCluster, settings: Settings, port: number): Promise<RunningGateway> {
   const environment = { HOLDFAST_ROOT_KEY: ROOT_KEY, HOLDFAST_WRAPPING_KEY: '1'.repeat(64), ...settings };
-  const client = nodes.connect({ exactlyOnce: false, deadlineMs: LONG_DEADLINE_MS });
+  const options = { exactlyOnce: false, deadlineMs: LONG_DEADLINE_MS, proxy: true };
+  const client = nodes.connect(options);
   await client.ready();
   const gateway = await openGateway(
     readSettings(settingsSchema, environment),

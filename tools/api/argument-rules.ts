@@ -122,6 +122,7 @@ class RuleWriter {
   }
 
   #rule(...types: readonly ts.Type[]): string {
+    if (types.length === 1 && types[0].aliasSymbol?.name === 'BulkInput') return 'is.bulkInput';
     const parts = [...new Set(types.flatMap(listParts))].filter(
       ({ flags }) => !(flags & TypeFlags.Undefined),
     );

@@ -71,11 +71,6 @@ export interface OpResult {
 export interface OpSink {
   /** Nothing refers to a result after `done`, so that the memory of a large response can be freed at once. */
   readonly isDoneWithResults?: boolean;
-  /**
-   * The same object for all operations of one call, such as `setMany`. After an overload, they pay the retry budget once for their
-   * first retries, once for their second ones, and so on. The transport counts these payments here.
-   */
-  readonly sharedRetries?: { paid: number } | undefined;
   done(result: OpResult, tag: number): void;
   failed(error: HoldfastError, tag: number): void;
 }

@@ -20,6 +20,7 @@ export type {
 export type { RotateOptions, Webhook, Webhooks, WebhookSettings } from './api/webhooks.ts';
 export { Atomic, type AtomicResult, type Check } from './api/atomic.ts';
 export { BatchError, BatchWriteError } from './api/batch-error.ts';
+export type { BulkInput } from './api/bulk-reader.ts';
 export {
   MESSAGE_STATES,
   type Coordination,

@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { expect, it } from 'vitest';
+import { expect, it, onTestFinished, vi } from 'vitest';
 import { writeRows } from './write-rows.ts';
 
 const ROWS = Array.from({ length: 1000 }, (_, i) => ({ line: i + 1, key: String(Math.floor(i / 2)) }));
@@ -46,3 +46,26 @@ it.each([
     expect([requests, refused, finished]).toEqual([expected, [2, 3], 1000]);
   },
 );
+
+it.each([
+  ['finishes while a busy cluster takes one row of each request', 1, { written: 20, skipped: 0 }],
+  ['gives up when the cluster takes no row', 0, new Error('overloaded')],
+])('%s', async (_title, taken, expected) => {
+  vi.useFakeTimers({ toFake: ['setTimeout'] });
+  onTestFinished(() => void vi.useRealTimers());
+  const refusal = { code: 'HF_OVERLOADED', message: '', retryable: true, fatal: new Error('overloaded') };
+  const state = { isOver: false };
+  const end = writeRows<(typeof ROWS)[number]>(Readable.from(ROWS.slice(0, 20)), {
+    write: (rows) => Promise.resolve(rows.map((_, i) => (i < taken ? 'written' : refusal))),
+    keyOf: ({ line }) => String(line),
+    sizeOf: () => 1,
+    batchBytesMax: 1000,
+    concurrency: 1,
+    mayReorder: true,
+    onRefused: () => undefined,
+  })
+    .catch((error: unknown) => error)
+    .finally(() => (state.isOver = true));
+  while (!state.isOver) await vi.runAllTimersAsync();
+  expect(await end).toEqual(expected);
+});

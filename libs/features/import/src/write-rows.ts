@@ -3,6 +3,7 @@ import type { Unreadable } from './input.ts';
 
 /** The most rows that an import writes in one batch. */
 export const IMPORT_BATCH_ROWS_MAX = 500;
+/** The most attempts for a row while no row of the import is written. */
 const ATTEMPTS_MAX = 8;
 const RETRY_MS = { base: 100, cap: 2000 };
 
@@ -68,7 +69,7 @@ export interface WriteCounts {
 }
 
 /**
- * Writes rows in concurrent batches, and retries temporary failures. Rows with the same key keep their order: the second one waits for
+ * Writes rows in concurrent batches, and retries temporary failures for as long as any row gets written. Rows with the same key keep their order: the second one waits for
  * the first. A row whose unique value is taken is retried after all earlier rows, because one of them may give the value up.
  *
  * @throws the error of the input, of a callback or of a fatal failure, once no batch is in flight
@@ -215,15 +216,20 @@ class BatchWriter<Row extends SourceRow> {
   /** @returns the failures that retries have not resolved */
   async #write(rows: readonly Counted<Row>[]): Promise<Failures<Row>> {
     const failures: Failures<Row> = new Map();
+    let { written } = this.#counts;
     for (let [pending, attempt] = [rows, 1]; pending.length > 0; attempt++) {
       const retried: Counted<Row>[] = [];
-      for (const [i, outcome] of (await this.#options.write(pending)).entries()) {
+      const outcomes = await this.#options.write(pending);
+      // A cluster that takes some rows is only busy.
+      if (this.#counts.written > written || outcomes.includes('written')) attempt = 1;
+      for (const [i, outcome] of outcomes.entries()) {
         if (typeof outcome === 'string') this.#counts[outcome]++;
         else if (outcome.retryable && attempt < ATTEMPTS_MAX) retried.push(pending[i]);
         else if (outcome.fatal === undefined) failures.set(pending[i], outcome);
         else throw outcome.fatal;
       }
       pending = retried;
+      ({ written } = this.#counts);
       if (pending.length > 0) await sleep(equalJitterMs(RETRY_MS, attempt - 1, this.#random));
     }
     return failures;

@@ -387,7 +387,10 @@ export const LIMIT_CASES: Readonly<Record<string, LimitCase>> = {
       // A quote doubles in each JSON text that contains the body.
       const body = (size: number): string => '"'.repeat(Math.floor(size / 2) - 1) + '_'.repeat(size % 2);
       await edge(count, (size) =>
-        queue.enqueueMany(times(size, () => body(Math.floor(bodyBytes / (count + 1))))),
+        db.coordination.enqueue(
+          { keyspace, name: queue.name },
+          times(size, () => ({ body: JSON.stringify(body(Math.floor(bodyBytes / (count + 1)))) })),
+        ),
       );
       const largest = { priority, maxAttempts, delayMs, backoffMs };
       for (const [field, limit] of Object.entries(largest))

@@ -135,7 +135,7 @@ export class TestCluster implements AsyncDisposable {
   async listen(port = 0): Promise<string> {
     // Most tests need no HTTP, which takes longer to load than a cluster to start.
     const { serveClient } = await import('@holdfast/gateway/serve-client');
-    const client = this.#travel.follow(this.#client({ exactlyOnce: false }), 'gateway');
+    const client = this.#travel.follow(this.#client({ exactlyOnce: false, proxy: true }), 'gateway');
     const gateway = await serveClient(client, port);
     this.#gateways.push(gateway);
     return gateway.url;

@@ -149,7 +149,8 @@ export class Batch<R extends readonly unknown[] = []> {
   /**
    * Sends all operations, and waits for all of their results.
    *
-   * @param options The deadline in milliseconds and the signal, which apply to all operations.
+   * @param options An explicit deadline in milliseconds and a signal apply to the whole call. The default deadline applies to each
+   *   operation, from when it is sent.
    * @returns One result for each operation, in the order in which they were added.
    * @throws BatchError if at least one operation has failed. It has the result or the error of each; successful writes
    *   are not undone.
@@ -158,10 +159,14 @@ export class Batch<R extends readonly unknown[] = []> {
   async send(options: CallOptions = {}): Promise<R> {
     if (this.#sent) throw badRequest('a batch is sent once');
     this.#sent = true;
-    const { deadlineMs, signal } = options;
+    const { deadlineMs } = options;
     const entries = this.#entries;
     const operations = entries.map(({ operation }) => ({ ...operation, deadlineMs }));
-    const answers = await executeMany(this.#transport, operations, asIs, signal);
+    const answers = await executeMany(this.#transport, operations, options, {
+      toOperation: (operation) => operation,
+      map: asIs,
+      isOrdered: operations.some(({ kind }) => isWrite(kind)),
+    });
     const results = answers.map((answer, i) => {
       const { map, failed } = entries[i];
       return answer instanceof HoldfastError

@@ -30,6 +30,8 @@ import { checked, checkMethods } from './arguments/signature.ts';
 import { type Query, queryOver, toStatement } from './query/query.ts';
 import type { QueryOptions } from './options.ts';
 import type { Statement } from './query/sql-template.ts';
+import { FlowControlledTransport } from '../base/flow/flow-controlled-transport.ts';
+import { controlRequest, controlStatements, controlTransaction } from './controlled-calls.ts';
 import { checkedValues } from '../base/refusal.ts';
 import { Batch } from './batch.ts';
 import { type Codec, json } from './codec.ts';
@@ -57,13 +59,16 @@ export interface ClientParts {
   readonly schemas: Schemas;
   readonly statements: StatementRunner;
   readonly coordination: Coordination;
+  /** The client acts for other callers, and has no flow control. */
+  readonly isProxy?: boolean | undefined;
 }
 
 /**
  * A client of one cluster. Create one per process and share it: it keeps its connections open. Every method works
  * the same over `holdfast://` and over HTTP. Operations can be started before {@link ready}; they wait for a connection.
  *
- * Operations in progress are concurrent: await the first one if the order matters.
+ * Operations in progress are concurrent: await the first one if the order matters. Any number of them can be started at once: the
+ * client sends as many as the cluster takes, and the default deadline of the others begins when they are sent.
  *
  * Every method checks its arguments. A wrong type, an unknown option or a surplus argument fails with `HF_BAD_REQUEST` (for a
  * key: `HF_KEY_INVALID`) before anything is sent.
@@ -91,15 +96,17 @@ export class Client {
   readonly coordination: Coordination;
 
   /** Use `connect` or `open`. @internal */
-  constructor({ transport, random, coordination, ...parts }: ClientParts) {
+  constructor({ random, coordination, isProxy = false, ...parts }: ClientParts) {
+    const transport = isProxy ? parts.transport : new FlowControlledTransport(parts.transport, random);
+    const statements = controlStatements(transport, parts.statements);
     this.#transport = transport;
     this.#session = new Session(coordination, transport.clock, random);
-    this.#interactions = new InteractiveTransactions(transport, random, parts.statements);
+    this.#interactions = new InteractiveTransactions(transport, random, statements);
     this.cluster = parts.cluster;
     this.keyspaces = parts.keyspaces;
     this.indexes = parts.indexes;
     this.schemas = parts.schemas;
-    this.statements = checked(parts.statements, STATEMENTS);
+    this.statements = checked(statements, STATEMENTS);
     this.coordination = checked(coordination, COORDINATION);
   }
 
@@ -108,7 +115,7 @@ export class Client {
     return this.#session.activities;
   }
 
-  /** Number of operations in progress. */
+  /** Number of operations in progress, including the calls that wait to be sent. */
   get pendingOps(): number {
     return this.#transport.pendingOps;
   }
@@ -176,7 +183,7 @@ export class Client {
    * with its error, even if the function catches it.
    *
    * `deadlineMs` covers all attempts. Without it, each read and the commit have the deadline of the client, and the whole
-   * call has six times as long: 30 seconds by default.
+   * call has six times as long from the first run of the function: 30 seconds by default.
    *
    * ```ts
    * const left = await db.transaction(async (tx) => {
@@ -196,7 +203,7 @@ export class Client {
     perform: (transaction: Transaction) => Promise<R> | R,
     options: CallOptions = {},
   ): Promise<R> {
-    return this.#interactions.run(perform, options);
+    return controlTransaction(this.#transport, options, (left) => this.#interactions.run(perform, left));
   }
 
   /** Grants a lease that renews itself until it is revoked or lost. @param options `ttlMs` is 500 to a day */
@@ -264,7 +271,14 @@ export class Client {
       ...rate
     }: CallOptions & KeyspaceOption & Omit<RateLimitRequest, 'keyspace' | 'name'>,
   ): Promise<RateLimitResult> {
-    return this.#session.coordination.take({ ...rate, keyspace, name }, { deadlineMs, signal });
+    return controlRequest(
+      this.#transport,
+      { deadlineMs, signal },
+      {
+        send: (left) => this.#session.coordination.take({ ...rate, keyspace, name }, left),
+        isRepeatable: () => true,
+      },
+    );
   }
 
   /** Whether {@link rateLimit} would allow this request, and how many units are left. It takes nothing. */
@@ -272,7 +286,14 @@ export class Client {
     name: string,
     { keyspace = 'default', deadlineMs, signal, ...rate }: Parameters<Client['rateLimit']>[1],
   ): Promise<RateLimitResult> {
-    return this.#session.coordination.inspectRateLimit({ ...rate, keyspace, name }, { deadlineMs, signal });
+    return controlRequest(
+      this.#transport,
+      { deadlineMs, signal },
+      {
+        send: (left) => this.#session.coordination.inspectRateLimit({ ...rate, keyspace, name }, left),
+        isRepeatable: () => true,
+      },
+    );
   }
 
   /** Replenishes all units of a rate limit, for example after a successful login. */
@@ -280,7 +301,9 @@ export class Client {
     name: string,
     { keyspace = 'default', ...options }: CallOptions & KeyspaceOption = {},
   ): Promise<void> {
-    return this.#session.coordination.resetRateLimit({ keyspace, name }, options);
+    return controlRequest(this.#transport, options, {
+      send: (left) => this.#session.coordination.resetRateLimit({ keyspace, name }, left),
+    });
   }
 
   /** The names of the queues of a keyspace, in order. The deadline applies to each page. */

@@ -6,6 +6,7 @@ import { check, rule } from './arguments/rules.ts';
 import { checkMethods } from './arguments/signature.ts';
 import { Atomic } from './atomic.ts';
 import { BatchWriteError } from './batch-error.ts';
+import type { BulkInput } from './bulk-reader.ts';
 import { type Codec, json } from './codec.ts';
 import { toInterval, isEmptyInterval } from './interval.ts';
 import { type KeyOperationMapper, toConsistency } from './key-operation-mapper.ts';
@@ -135,7 +136,7 @@ export class Keyspace<T> {
   }
 
   /**
-   * Reads several keys in few round trips. Each key is read separately, so the results are not a snapshot; use
+   * Reads any number of keys in few round trips. Each key is read separately, so the results are not a snapshot; use
    * {@link atomic} for that. The call fails if any read fails.
    *
    * ```ts
@@ -144,10 +145,14 @@ export class Keyspace<T> {
    *
    * @returns One result for each key, in the order of `keys`: an item, or undefined if the key does not exist.
    */
-  async getMany(keys: Iterable<Key>, options: ReadOptions = NO_OPTIONS): Promise<(Item<T> | undefined)[]> {
+  async getMany(keys: BulkInput<Key>, options: ReadOptions = NO_OPTIONS): Promise<(Item<T> | undefined)[]> {
     const { get, item } = this.#requests;
-    const operations = Array.from(keys, (key) => get(keyBytes(key), options, undefined));
-    const results = await executeMany(this.#transport, operations, item, options.signal);
+    const own = { ...options };
+    const results = await executeMany(this.#transport, keys, own, {
+      toOperation: (key) => get(keyBytes(key), own, undefined),
+      map: item,
+      isOrdered: false,
+    });
     return results.map((result) => {
       if (result instanceof HoldfastError) throw result;
       return result;
@@ -180,27 +185,32 @@ export class Keyspace<T> {
   }
 
   /**
-   * Writes several entries in few round trips. Each entry is written separately, so this is not a transaction. Of
-   * entries with the same key, the last one wins.
+   * Writes any number of entries in few round trips. Each entry is written separately, so this is not a transaction. Of
+   * entries with the same key, the last one wins. The entries are read and encoded as fast as the cluster takes them, so do not
+   * change their keys or values before the call has ended. An explicit `deadlineMs` applies to the whole call.
    *
    * ```ts
    * await users.setMany([['42', { name: 'Ada' }], ['43', { name: 'Grace' }]]);
    * ```
    *
    * @returns One result for each entry, in the order of `entries`.
-   * @throws BatchWriteError if at least one write has failed. It has the result or the error of every entry.
+   * @throws BatchWriteError if at least one write has failed. It has the result or the error of every entry. Of an iterator,
+   *   it has those of the entries that were read before the call stopped.
    */
   async setMany(
-    entries: Iterable<readonly [Key, T]>,
+    entries: BulkInput<readonly [Key, T]>,
     options: Omit<SetOptions, 'idempotencyKey'> = NO_OPTIONS,
   ): Promise<Written[]> {
     const { set, written, writtenUnseen } = this.#requests;
-    const map = options.returnExisted === true ? written : writtenUnseen;
-    const operations = Array.from(entries, (entry) => {
-      check('setMany(): each entry', entry, pair);
-      return set(keyBytes(entry[0]), entry[1], options);
+    const own = { ...options };
+    const results = await executeMany(this.#transport, entries, own, {
+      toOperation(entry) {
+        check('setMany(): each entry', entry, pair);
+        return set(keyBytes(entry[0]), entry[1], own);
+      },
+      map: own.returnExisted === true ? written : writtenUnseen,
+      isOrdered: true,
     });
-    const results = await executeMany(this.#transport, operations, map, options.signal);
     return results.map((result) => {
       if (result instanceof HoldfastError) throw new BatchWriteError(results);
       return result;

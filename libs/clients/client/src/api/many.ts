@@ -1,112 +1,177 @@
-import type { Operation, OpResult, OpSink, Transport, AbortSignalLike, MapResult } from '@holdfast/transport';
-import { type HoldfastError, isWrite } from '@holdfast/wire';
-import { MANY_WINDOW_OPS } from '../base/limits.ts';
+import { assert } from '@holdfast/io';
+import type { CallOptions, MapResult, Operation, OpResult, OpSink, Transport } from '@holdfast/transport';
+import type { HoldfastError } from '@holdfast/wire';
+import { cancelledError } from '../base/error-classification.ts';
+import { costOf, findFlow } from '../base/flow/flow-controlled-transport.ts';
+import { Claim } from '../base/flow/lane.ts';
+import { FLOW_WINDOW_BYTES } from '../base/limits.ts';
+import { type BulkInput, BulkReader, lateGroupError } from './bulk-reader.ts';
 import { PerKeySequencer } from './per-key-sequencer.ts';
 
 /** For each operation, in order: its result or its error. */
 export type ManyResults<T> = readonly (T | HoldfastError)[];
 
-/**
- * Runs many operations, a limited number at a time, and settles one promise for all. Operations on the same key are
- * executed in order, all others independently: some can fail while others are applied. After an abort, each unfinished
- * operation fails with its own outcome.
- */
-export function executeMany<T extends object | undefined>(
-  transport: Transport,
-  operations: readonly Operation[],
-  map: MapResult<T>,
-  signal: AbortSignalLike | undefined,
-): Promise<ManyResults<T>> {
-  return new Promise((resolve, reject) => {
-    const writes = operations.some(({ kind }) => isWrite(kind));
-    const together = transport.together?.() ?? transport;
-    const way = writes ? new PerKeySequencer(together) : together;
-    new ManySink(way, operations, map, signal, resolve, reject).fill();
-  });
+/** How a bulk call translates its entries and their results. */
+interface BulkCall<Entry, T> {
+  readonly toOperation: (entry: Entry) => Operation;
+  readonly map: MapResult<T>;
+  /** Operations on the same key are executed in order. */
+  readonly isOrdered: boolean;
 }
 
+/**
+ * Runs many operations, group by group as the flow control has room for them, and settles one promise for all. Some can fail while
+ * others are applied. When a group cannot be read or sent, the call ends with those that have been sent, each with its own outcome.
+ *
+ * @throws the error of the input if nothing has been sent; that of `map`
+ */
+export async function executeMany<Entry, T extends object | undefined>(
+  transport: Transport,
+  input: BulkInput<Entry>,
+  { deadlineMs, signal }: CallOptions,
+  { toOperation, map, isOrdered }: BulkCall<Entry, T>,
+): Promise<ManyResults<T>> {
+  const { clock } = transport;
+  const control = findFlow(transport)?.control;
+  const together = transport.together?.() ?? transport;
+  const sink = new ManySink(
+    isOrdered ? new PerKeySequencer(together, control !== undefined) : together,
+    map,
+    signal,
+  );
+  const reader = new BulkReader(input, toOperation, costOf);
+  const lane = control?.lanes.bulk;
+  const claim = lane && new Claim(lane).begin(lane, 0, clock.monotonicMs(), deadlineMs);
+  const endsAtMs = clock.monotonicMs() + (deadlineMs ?? Number.POSITIVE_INFINITY);
+  let hasGroup = false;
+  try {
+    while (!reader.isDone) {
+      // Operations that wait for an earlier one on their key take no room in the window, so they need a limit of their own.
+      while (sink.unfinishedBytes >= FLOW_WINDOW_BYTES.max) await sink.progress();
+      if (sink.failure !== undefined) break;
+      const readAtMs = clock.monotonicMs();
+      const read = reader.read(chooseGroupBytes(control?.windowBytes));
+      const group = Array.isArray(read) ? read : await read;
+      let isLate = hasGroup || !Array.isArray(read);
+      hasGroup = true;
+      if (group.length === 0) break;
+      if (control !== undefined && claim !== undefined) {
+        const nowMs = clock.monotonicMs();
+        // A slow input is not a queue that stands still.
+        claim.sinceMs += nowMs - readAtMs;
+        claim.bytes = group.reduce((sum, operation) => sum + costOf(operation), 0);
+        if (!control.tryAcquire(claim, nowMs)) {
+          await control.acquire(claim, signal);
+          isLate = true;
+        }
+      }
+      try {
+        if (signal?.aborted === true) throw cancelledError(signal.reason);
+        const leftMs = isLate ? Math.ceil(endsAtMs - clock.monotonicMs()) : Number.POSITIVE_INFINITY;
+        if (leftMs <= 0) throw lateGroupError();
+        for (const operation of group)
+          sink.submit(Number.isFinite(leftMs) ? { ...operation, deadlineMs: leftMs } : operation);
+      } finally {
+        // Each operation has taken its own room.
+        if (claim !== undefined) control?.release(claim);
+      }
+    }
+  } catch (error) {
+    if (!hasGroup) throw error;
+    return reader.withUnsent(await sink.finish(), error);
+  } finally {
+    reader.close();
+    if (!hasGroup) sink.stopListening();
+  }
+  return sink.finish();
+}
+
+/** A large window holds four groups, so that the client, the gateway and the nodes work at the same time. */
+function chooseGroupBytes(windowBytes: number = FLOW_WINDOW_BYTES.max): number {
+  return Math.max(windowBytes / 4, Math.min(windowBytes, FLOW_WINDOW_BYTES.initial));
+}
+
+/** Submits the operations of one call, and collects their results. */
 class ManySink<T> implements OpSink {
-  readonly sharedRetries = { paid: 0 };
   readonly #transport: Pick<Transport, 'submit' | 'cancel'>;
-  readonly #operations: readonly Operation[];
   readonly #map: MapResult<T>;
-  readonly #resolve: (results: ManyResults<T>) => void;
-  readonly #reject: (reason: unknown) => void;
-  readonly #signal: AbortSignalLike | undefined;
-  readonly #results: (T | HoldfastError)[];
+  readonly #signal: CallOptions['signal'];
+  /** By position. Each is dropped when it has ended, and its value with it. */
+  readonly #operations: (Operation | undefined)[] = [];
+  readonly #results: (T | HoldfastError | undefined)[] = [];
   /** Cancels the operations in progress; only with a signal. */
-  readonly #cancels: Map<number, () => void> | undefined;
-  #next = 0;
-  #underWay = 0;
-  #filling = false;
-  #broken = false;
+  readonly #cancels = new Map<number, () => void>();
+  #onProgress: (() => void) | undefined;
+  /** The cost of the operations that have not ended. */
+  unfinishedBytes = 0;
+  /** What `map` has thrown, because a codec rejects a value. */
+  failure: { readonly thrown: unknown } | undefined;
 
   constructor(
     transport: Pick<Transport, 'submit' | 'cancel'>,
-    operations: readonly Operation[],
     map: MapResult<T>,
-    signal: AbortSignalLike | undefined,
-    resolve: (results: ManyResults<T>) => void,
-    reject: (reason: unknown) => void,
+    signal: CallOptions['signal'],
   ) {
     this.#transport = transport;
-    this.#operations = operations;
     this.#map = map;
     this.#signal = signal;
-    this.#resolve = resolve;
-    this.#reject = reject;
-    this.#results = new Array<T | HoldfastError>(operations.length);
-    this.#cancels = signal === undefined ? undefined : new Map();
     signal?.addEventListener('abort', this.#abort);
   }
 
-  /** Submits as many as allowed, and settles when all have ended. */
-  fill(): void {
-    if (this.#filling) return;
-    this.#filling = true;
-    while (!this.#broken && this.#underWay < MANY_WINDOW_OPS && this.#next < this.#operations.length)
-      this.#submit();
-    this.#filling = false;
-    if (this.#broken || this.#underWay > 0) return;
+  submit(operation: Operation): void {
+    const tag = this.#operations.length;
+    const ticket = this.#transport.submit(operation, this, tag);
+    this.#operations.push(operation);
+    this.#results.push(undefined);
+    this.unfinishedBytes += costOf(operation);
+    if (this.#signal === undefined || ticket === undefined) return;
+    const { serial } = ticket;
+    this.#cancels.set(tag, () => this.#transport.cancel(ticket, serial, this.#signal?.reason));
+  }
+
+  /** Resolves when the next operation ends. */
+  progress(): Promise<void> {
+    return new Promise((resolve) => (this.#onProgress = resolve));
+  }
+
+  /** Waits for all submitted operations. @throws the {@link failure} */
+  async finish(): Promise<ManyResults<T>> {
+    while (this.unfinishedBytes > 0 && this.failure === undefined) await this.progress();
+    this.stopListening();
+    if (this.failure !== undefined) throw this.failure.thrown;
+    return this.#results as ManyResults<T>;
+  }
+
+  stopListening(): void {
     this.#signal?.removeEventListener('abort', this.#abort);
-    this.#resolve(this.#results);
   }
 
   done(result: OpResult, tag: number): void {
+    const operation = this.#end(tag);
     try {
-      this.#results[tag] = this.#map(result, this.#operations[tag]);
-    } catch (error) {
-      // The codec rejects the bytes: start no further operations.
-      this.#broken = true;
-      this.#signal?.removeEventListener('abort', this.#abort);
-      this.#reject(error);
+      this.#results[tag] = this.#map(result, operation);
+    } catch (thrown) {
+      this.failure ??= { thrown };
     }
-    this.#ended(tag);
   }
 
   failed(error: HoldfastError, tag: number): void {
+    this.#end(tag);
     this.#results[tag] = error;
-    this.#ended(tag);
   }
 
-  #submit(): void {
-    const index = this.#next++;
-    this.#underWay++;
-    const op = this.#transport.submit(this.#operations[index], this, index);
-    if (this.#cancels === undefined || op === undefined) return;
-    const { serial } = op;
-    const cancel = (): void => this.#transport.cancel(op, serial, this.#signal?.reason);
-    if (this.#signal?.aborted === true) cancel();
-    else this.#cancels.set(index, cancel);
-  }
-
-  #ended(tag: number): void {
-    this.#underWay--;
-    this.#cancels?.delete(tag);
-    this.fill();
+  #end(tag: number): Operation {
+    const operation = this.#operations[tag];
+    assert(operation !== undefined, 'an operation ends once');
+    this.#operations[tag] = undefined;
+    this.unfinishedBytes -= costOf(operation);
+    this.#cancels.delete(tag);
+    this.#onProgress?.();
+    this.#onProgress = undefined;
+    return operation;
   }
 
   readonly #abort = (): void => {
-    for (const cancel of this.#cancels?.values() ?? []) cancel();
+    for (const cancel of this.#cancels.values()) cancel();
   };
 }

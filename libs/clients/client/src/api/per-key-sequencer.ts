@@ -1,6 +1,7 @@
 import { keyText } from '@holdfast/io';
 import type { Operation, OpResult, OpSink, Submitter, Ticket, Transport } from '@holdfast/transport';
 import { Consistency, HoldfastError, isWrite, OpKind } from '@holdfast/wire';
+import { isAnswer } from '../base/error-classification.ts';
 
 /** The effect of earlier operations on the same key. */
 interface Before {
@@ -8,6 +9,8 @@ interface Before {
   readonly revision: number;
   /** One of them is a write that can still be applied. */
   readonly isOpen: boolean;
+  /** When the last of them was answered, if default deadlines count from then. */
+  readonly answeredAtMs?: number | undefined;
 }
 
 /**
@@ -19,11 +22,14 @@ interface Before {
  */
 export class PerKeySequencer implements Pick<Transport, 'submit' | 'cancel'> {
   readonly #transport: Submitter;
+  readonly #restartsDeadlines: boolean;
   /** The last operation in progress on each key. */
   readonly #last = new Map<string, OrderedOp>();
 
-  constructor(transport: Submitter) {
+  /** @param restartsDeadlines whether each answer restarts the default deadline of the later operations on its key */
+  constructor(transport: Submitter, restartsDeadlines = false) {
     this.#transport = transport;
+    this.#restartsDeadlines = restartsDeadlines;
   }
 
   submit(operation: Operation, sink: OpSink, tag: number): Ticket {
@@ -47,15 +53,18 @@ export class PerKeySequencer implements Pick<Transport, 'submit' | 'cancel'> {
   }
 
   /** `op` has ended: starts the next one on its key. */
-  ended(op: OrderedOp, before: Before): void {
+  ended(op: OrderedOp, effect: Before, isAnswered: boolean): void {
     let next = op.next;
+    const restarts = isAnswered && this.#restartsDeadlines && next !== undefined;
+    const before = restarts ? { ...effect, answeredAtMs: this.#transport.clock.monotonicMs() } : effect;
     while (next !== undefined) {
       if (!next.isOver) {
-        const leftMs = this.#leftMs(next);
+        const leftMs = this.#leftMs(next, before);
         const refusal = findRefusal(next.operation, leftMs, before);
         if (refusal === undefined) {
           next.before = before;
-          next.send(this.#transport, following(next.operation, leftMs, before));
+          const deadlineMs = restarts && next.operation.deadlineMs === undefined ? undefined : leftMs;
+          next.send(this.#transport, following(next.operation, deadlineMs, before));
           return;
         }
         next.fail(refusal);
@@ -67,9 +76,10 @@ export class PerKeySequencer implements Pick<Transport, 'submit' | 'cancel'> {
     if (this.#last.get(place) === (next ?? op)) this.#last.delete(place);
   }
 
-  #leftMs({ operation, submittedMs }: OrderedOp): number {
+  #leftMs({ operation, submittedMs }: OrderedOp, { answeredAtMs = submittedMs }: Before): number {
     const { clock, deadlineMs } = this.#transport;
-    return (operation.deadlineMs ?? deadlineMs) - (clock.monotonicMs() - submittedMs);
+    const sinceMs = operation.deadlineMs === undefined ? Math.max(submittedMs, answeredAtMs) : submittedMs;
+    return (operation.deadlineMs ?? deadlineMs) - (clock.monotonicMs() - sinceMs);
   }
 }
 
@@ -100,10 +110,6 @@ class OrderedOp implements OpSink, Ticket {
     return this.#sink.isDoneWithResults === true;
   }
 
-  get sharedRetries(): OpSink['sharedRetries'] {
-    return this.#sink.sharedRetries;
-  }
-
   send(transport: Submitter, operation: Operation): void {
     this.sent = transport.submit(operation, this, 0);
     this.sentSerial = this.sent?.serial ?? 0;
@@ -113,14 +119,15 @@ class OrderedOp implements OpSink, Ticket {
     const { before } = this;
     this.isOver = true;
     this.#sink.done(result, this.#tag);
-    this.#order.ended(this, { ...before, revision: Math.max(before.revision, result.revision) });
+    this.#order.ended(this, { ...before, revision: Math.max(before.revision, result.revision) }, true);
   }
 
   failed(error: HoldfastError): void {
     const { before, operation } = this;
     this.fail(error);
     const isOpen = before.isOpen || (isWrite(operation.kind) && error.outcome === 'unknown');
-    this.#order.ended(this, { revision: Math.max(before.revision, error.revision ?? 0), isOpen });
+    const revision = Math.max(before.revision, error.revision ?? 0);
+    this.#order.ended(this, { ...before, revision, isOpen }, isAnswer(error));
   }
 
   /** Fails the operation, once. */
@@ -141,7 +148,7 @@ function findRefusal({ kind }: Operation, leftMs: number, { isOpen }: Before): H
   return new HoldfastError('HF_DEADLINE_EXCEEDED', { detail });
 }
 
-function following(operation: Operation, deadlineMs: number, { revision }: Before): Operation {
+function following(operation: Operation, deadlineMs: number | undefined, { revision }: Before): Operation {
   const isGet = operation.kind === OpKind.get || operation.kind === OpKind.getRevision;
   const isWeak = (operation.consistency ?? Consistency.strong) !== Consistency.strong;
   if (!isWeak || !isGet || (operation.revision ?? 0) > 0) return { ...operation, deadlineMs };

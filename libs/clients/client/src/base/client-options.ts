@@ -17,7 +17,7 @@ export interface ClientOptions {
   readonly token?: string | undefined;
   /** In place of `token`, for one that is rotated: called for every new connection to a node. */
   readonly currentToken?: (() => string) | undefined;
-  /** Default deadline of operations in milliseconds. Default: DEADLINE_MS_DEFAULT (5 s). */
+  /** Default deadline of operations in milliseconds, from when they are sent. Default: DEADLINE_MS_DEFAULT (5 s). */
   readonly deadlineMs?: number | undefined;
   /** Faster checksums, if the platform has them. */
   readonly kernels?: Kernels | undefined;
@@ -54,7 +54,8 @@ export interface ClientOptions {
    * For clients that act for other callers, who did not choose the token, certificate or cluster. When nodes reject it
    * for one of these, operations fail with `HF_UNAVAILABLE` and the reason in `cause`; `ready` throws the
    * reason itself. Such a client builds its operations from input that it has validated, so `submit` and
-   * `inOrder` check only their limits, which saves about 0.5 µs per operation. Default: false.
+   * `inOrder` check only their limits, which saves about 0.5 µs per operation. It has no flow control, so that
+   * the backlog stays with its callers, and every deadline counts from the call. Default: false.
    */
   readonly proxy?: boolean | undefined;
   /** Protocol versions to offer. Default: those of this release. Tests of upgrades use others. */

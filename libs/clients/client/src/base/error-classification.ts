@@ -58,6 +58,24 @@ export function closedError(): HoldfastError {
   return new HoldfastError('HF_CANCELLED', { outcome: 'not_applied', detail: 'the client is closed' });
 }
 
+/** The error of a call that is aborted before it is sent. */
+export function cancelledError(cause: unknown): HoldfastError {
+  return new HoldfastError('HF_CANCELLED', { outcome: 'not_applied', cause });
+}
+
+/** Whether the error is the result of a call, which the cluster has processed, and not a sign that it could not do so. */
+export function isAnswer({ code, retryable }: HoldfastError): boolean {
+  return retryable ? code === 'HF_CONFLICT' : code !== 'HF_CANCELLED';
+}
+
+/** Whether the call has had no effect, and has only come too early. Unlike a rate limit, a full quota has no `retryAfterMs`. */
+export function isRefusal({ code, outcome, retryAfterMs = 0 }: HoldfastError): boolean {
+  return (
+    outcome === 'not_applied' &&
+    (code === 'HF_OVERLOADED' || (code === 'HF_QUOTA_EXCEEDED' && retryAfterMs > 0))
+  );
+}
+
 /** The same error with another outcome. */
 function withOutcome(error: HoldfastError, outcome: Outcome): HoldfastError {
   const { detail, retryAfterMs, revision, leaderHint } = error;

@@ -6,7 +6,28 @@ import { allSteps } from '@holdfast/wire';
  * protocol (keys, values, frames) are in `@holdfast/wire`.
  */
 
-/** Most unsettled operations. Further ones are rejected with `HF_OVERLOADED`, outcome `not_applied`. */
+/** The cost of the calls that a client has in flight, in bytes. Further calls wait in the client (ADR 0172). */
+export const FLOW_WINDOW_BYTES = { min: 64 * 1024, initial: 256 * 1024, max: 8 * 1024 * 1024 } as const;
+/** What each key or message adds to the cost of a call, besides its bytes. So the window also limits the number of operations. */
+export const FLOW_OPERATION_BYTES = 1024;
+/** Likewise for a page of a statement, an interactive transaction, and a request for a queue or a rate limit. */
+export const FLOW_REQUEST_BYTES = 4096;
+/** Each kind of call can have this much in flight although the window is full. */
+export const FLOW_LANE_RESERVE_BYTES = 16 * 1024;
+/** The window shrinks when answers take longer than this, unless they also do so at its smallest size. */
+export const FLOW_TARGET_MS = 100;
+/** The share of the default deadline that the window accepts as latency, and for which a transaction keeps its room. */
+export const FLOW_DEADLINE_SHARE = 0.2;
+/** The window returns to its initial size after this time without calls. */
+export const FLOW_IDLE_MS = 1000;
+/** Interval between checks of the waiting calls, and between probes while no call is answered. */
+export const FLOW_CHECK_MS = 100;
+/** Pause of a refused call in addition to `Retry-After`; half of it is jitter. */
+export const FLOW_PAUSE_MS = { base: 100, cap: 1000 } as const;
+/** A refused call returns to the queue for at most so many default deadlines and milliseconds after it was first sent. */
+export const FLOW_RESEND_MAX = { deadlines: 6, ms: 60_000 } as const;
+
+/** Most unsettled operations that bypass the flow control. Further ones are rejected with `HF_OVERLOADED`, outcome `not_applied`. */
 export const PENDING_OPS_MAX = 262_144;
 /** Bytes of keys and values of these operations. */
 export const PENDING_BYTES_MAX = 64 * 1024 * 1024;
@@ -104,8 +125,6 @@ export const MAP_RETRY_MS = { base: 10, cap: 500 } as const;
 /** Connections that are opened in advance when the nodes are known. */
 export const WARM_NODES_MAX = 16;
 
-/** Most concurrent operations of one `getMany` or `setMany`. */
-export const MANY_WINDOW_OPS = 8192;
 /** Most operations in one explicit batch. */
 export const BATCH_ENTRIES_MAX = 65_536;
 /** Most operations in one request to a gateway, which accepts no more. */

@@ -112,6 +112,7 @@ export class DirectClient extends Client {
         transport,
       ),
       coordination: coordinator,
+      isProxy: options.proxy,
     });
     this.replicas = checked(new Replicas(transport), REPLICAS);
     this.#schemaAdmin = schemaAdmin;
@@ -215,7 +216,7 @@ export class DirectClient extends Client {
     return super.execute(...given);
   }
 
-  /** {@link execute} without a promise: `sink` is called once with `tag`, and never before this returns. */
+  /** {@link execute} without a promise: `sink` is called once with `tag`, and never before this returns. It bypasses the flow control. */
   submit(operation: Operation, sink: OpSink, tag = 0, ...surplus: never[]): void {
     if (!this.#isProxy) checkCall('submit', SUBMIT, [operation, sink, tag, ...surplus]);
     this.#transport.submit(operation, sink, tag);

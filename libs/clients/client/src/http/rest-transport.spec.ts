@@ -81,8 +81,9 @@ beforeEach(() => {
     token: 'secret',
     deadlineMs: 5000,
   });
-  // Unlike a `GatewayClient`, it gives writes no idempotency keys.
+  // Unlike a `GatewayClient`, it gives writes no idempotency keys, and has no flow control.
   const parts = {
+    isProxy: true,
     transport,
     random,
     statements: new RestStatements(transport, random),

@@ -35,6 +35,11 @@ export const iterable = rule(
   (value) => isObject(value) && Symbol.iterator in value && !ArrayBuffer.isView(value),
 );
 
+export const bulkInput = rule(
+  'an array or another iterable object',
+  (value) => iterable(value) === undefined || (isObject(value) && Symbol.asyncIterator in value),
+);
+
 export function integer(min: number, max: number = Number.MAX_SAFE_INTEGER): Rule {
   return rule(
     `an integer from ${min} to ${max}`,

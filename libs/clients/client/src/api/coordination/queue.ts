@@ -1,18 +1,33 @@
-import type {
-  ListedMessage,
-  MessageChange,
-  MessagePage,
-  MessageState,
-  Replaced,
-  DeadLetterSelection,
-  Enqueued,
-  QueueStats,
-  ReceiveRequest,
+import {
+  type DeadLetterSelection,
+  type Enqueued,
+  type ListedMessage,
+  MESSAGE_BYTES_MAX,
+  type MessageChange,
+  type MessagePage,
+  MESSAGES_MAX,
+  type MessageState,
+  type QueueStats,
+  type ReceiveRequest,
+  type Replaced,
 } from '@holdfast/coordination';
-import type { CallOptions, MessageStep, Named, NewMessage, Transport } from '@holdfast/transport';
-import { badRequest } from '@holdfast/wire';
+import { utf8 } from '@holdfast/io';
+import type {
+  CallOptions,
+  Idempotency,
+  MessageStep,
+  Named,
+  NewMessage,
+  Transport,
+} from '@holdfast/transport';
+import { badRequest, HoldfastError } from '@holdfast/wire';
+import { findFlow } from '../../base/flow/flow-controlled-transport.ts';
+import { FLOW_OPERATION_BYTES } from '../../base/limits.ts';
 import { QUEUE } from '../arguments/generated/signatures.ts';
 import { checkMethods } from '../arguments/signature.ts';
+import { BatchError } from '../batch-error.ts';
+import { type BulkInput, BulkReader, lateGroupError } from '../bulk-reader.ts';
+import { controlRequest } from '../controlled-calls.ts';
 import type { Codec } from '../codec.ts';
 import { idempotencyKeyBytes } from '../idempotency-key.ts';
 import type { WriteCallOptions } from '../options.ts';
@@ -77,15 +92,54 @@ export class Queue<T> {
 
   /** Adds a message of at most 256 KiB. When the promise resolves, it is on the disks of a majority. */
   async enqueue(body: T, options: EnqueueOptions = {}): Promise<Enqueued> {
-    return (await this.#enqueue([body], options))[0];
+    const { deadlineMs, signal, idempotencyKey, ...settings } = options;
+    const call = { deadlineMs, signal, idempotencyKey: idempotencyKeyBytes(idempotencyKey) };
+    return (await this.#enqueue([toJsonText(this.#codec, body)], call, settings))[0];
   }
 
-  /** Adds up to 100 messages of at most 256 KiB together, all or none. */
+  /**
+   * Adds any number of messages, in order. They are divided into batches of up to 100 messages and 256 KiB, each of which is added
+   * completely or not at all. The call stops at the first batch that fails. With an `idempotencyKey`, repeating the call with the same
+   * messages adds only the missing batches. An explicit `deadlineMs` applies to the whole call.
+   *
+   * @throws BatchError if the messages were divided and a batch has failed. It has the result or the error of every message. Of an
+   *   iterator, it has those of the messages that were read.
+   */
   async enqueueMany(
-    bodies: readonly T[],
+    bodies: BulkInput<T>,
     options: Omit<EnqueueOptions, 'deduplicationId' | 'deduplicationMs'> = {},
   ): Promise<readonly Enqueued[]> {
-    return bodies.length === 0 ? [] : this.#enqueue(bodies, options);
+    const { deadlineMs, signal, idempotencyKey, ...settings } = options;
+    const { clock } = this.#session;
+    const beganMs = clock.monotonicMs();
+    const reader = new BulkReader(bodies, (body) => toJsonText(this.#codec, body), countBytes);
+    const results: Enqueued[] = [];
+    let texts: readonly string[] = [];
+    try {
+      for (let batch = 0; !reader.isDone; batch++) {
+        const read = reader.read(MESSAGE_BYTES_MAX, MESSAGES_MAX);
+        texts = Array.isArray(read) ? read : await read;
+        if (texts.length === 0) break;
+        const key =
+          idempotencyKey === undefined || batch === 0 ? idempotencyKey : `${idempotencyKey}#${batch}`;
+        const elapsedMs = batch === 0 && Array.isArray(read) ? 0 : Math.floor(clock.monotonicMs() - beganMs);
+        const leftMs = deadlineMs === undefined ? undefined : deadlineMs - elapsedMs;
+        if (elapsedMs > 0 && leftMs !== undefined && leftMs <= 0) throw lateGroupError();
+        const call = { deadlineMs: leftMs, signal, idempotencyKey: idempotencyKeyBytes(key) };
+        results.push(...(await this.#enqueue(texts, call, settings)));
+        texts = [];
+      }
+      return results;
+    } catch (error) {
+      if (results.length === 0 && (reader.isDone || texts.length === 0)) throw error;
+      const failure =
+        error instanceof HoldfastError
+          ? error
+          : new HoldfastError('HF_INTERNAL', { outcome: 'unknown', cause: error });
+      throw new BatchError(reader.withUnsent([...results, ...texts.map(() => failure)], error), () => true);
+    } finally {
+      reader.close();
+    }
   }
 
   /** Takes ready messages, and hides them from others for their visibility timeout. Returns none if the wait ends without any. */
@@ -116,17 +170,28 @@ export class Queue<T> {
    */
   async replace(body: T, { deadlineMs, signal, ...settings }: ReplaceOptions): Promise<Replaced> {
     const message = { ...settings, body: toJsonText(this.#codec, body) };
-    return this.#session.coordination.replaceMessage(this.#named, message, { deadlineMs, signal });
+    return controlRequest(
+      this.#transport,
+      { deadlineMs, signal },
+      {
+        bytes: FLOW_OPERATION_BYTES + message.body.length,
+        send: (left) => this.#session.coordination.replaceMessage(this.#named, message, left),
+      },
+    );
   }
 
   /** Removes a message that is ready, delayed or blocked. Otherwise `isChanged` is false, and `state` says why. */
   cancel(id: string, options: CallOptions = {}): Promise<MessageChange> {
-    return this.#session.coordination.cancelMessage({ ...this.#named, id }, options);
+    return controlRequest(this.#transport, options, {
+      send: (left) => this.#session.coordination.cancelMessage({ ...this.#named, id }, left),
+    });
   }
 
   /** Makes a message due in `delayMs` milliseconds, if {@link cancel} could remove it. It keeps its id. */
   reschedule(id: string, delayMs: number, options: CallOptions = {}): Promise<MessageChange> {
-    return this.#session.coordination.reschedule({ ...this.#named, id }, delayMs, options);
+    return controlRequest(this.#transport, options, {
+      send: (left) => this.#session.coordination.reschedule({ ...this.#named, id }, delayMs, left),
+    });
   }
 
   /** Removes all messages, including those in flight, and returns their number. It is not atomic, and the deadline applies to each part. */
@@ -220,14 +285,26 @@ export class Queue<T> {
   }
 
   #enqueue(
-    bodies: readonly T[],
-    { deadlineMs, signal, idempotencyKey, ...settings }: EnqueueOptions,
+    texts: readonly string[],
+    options: CallOptions & Idempotency,
+    settings: MessageOptions,
   ): Promise<readonly Enqueued[]> {
-    const messages = Array.from(bodies, (body) => ({ ...settings, body: toJsonText(this.#codec, body) }));
-    return this.#session.coordination.enqueue(this.#named, messages, {
-      deadlineMs,
-      signal,
-      idempotencyKey: idempotencyKeyBytes(idempotencyKey),
-    });
+    const messages = texts.map((body) => ({ ...settings, body }));
+    const hasKey = options.idempotencyKey !== undefined;
+    const key = hasKey ? undefined : findFlow(this.#transport)?.keys?.generateKey(options.deadlineMs);
+    return controlRequest(
+      this.#transport,
+      { ...options, ...key },
+      {
+        bytes: texts.reduce((sum, text) => sum + FLOW_OPERATION_BYTES + text.length, 0),
+        send: (left) => this.#session.coordination.enqueue(this.#named, messages, left),
+        isRepeatable: () => true,
+      },
+    );
   }
+}
+
+/** The length of a text in UTF-8. */
+function countBytes(text: string): number {
+  return utf8(text).length;
 }

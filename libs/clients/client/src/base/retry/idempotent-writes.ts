@@ -3,6 +3,7 @@ import {
   type DeleteRangeOperation,
   type Exact,
   ForwardingTransport,
+  type Idempotency,
   type IdempotencyScope,
   type KeyWrite,
   listQueueSteps,
@@ -45,7 +46,17 @@ export class IdempotentWrites extends ForwardingTransport {
   }
 
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
-    return this.inner.submit(this.#needsKey(operation) ? this.#addKey(operation) : operation, sink, tag);
+    return this.inner.submit(this.identify(operation), sink, tag);
+  }
+
+  /** The operation with a key, if it needs one. It keeps that key however often it is submitted. */
+  identify(operation: Operation): Operation {
+    return this.#needsKey(operation) ? this.#addKey(operation) : operation;
+  }
+
+  /** A key for one call. */
+  generateKey(deadlineMs = this.deadlineMs): Idempotency {
+    return { idempotencyKey: this.#nextKey(), idempotencyScope: chooseScope(deadlineMs) };
   }
 
   together(): Submitter {
@@ -54,8 +65,7 @@ export class IdempotentWrites extends ForwardingTransport {
     return {
       clock: inner.clock,
       deadlineMs: inner.deadlineMs,
-      submit: (operation, sink, tag) =>
-        inner.submit(this.#needsKey(operation) ? this.#addKey(operation) : operation, sink, tag),
+      submit: (operation, sink, tag) => inner.submit(this.identify(operation), sink, tag),
       cancel: (ticket, serial, cause) => inner.cancel(ticket, serial, cause),
     };
   }
@@ -71,11 +81,11 @@ export class IdempotentWrites extends ForwardingTransport {
 
   #addKey(operation: RecordedWrite): Operation {
     const { deadlineMs = this.deadlineMs } = operation;
-    return {
-      ...operation,
-      idempotencyKey: utf8(`${this.#prefix}${(++this.#count).toString(36)}`),
-      idempotencyScope: chooseScope(deadlineMs),
-    };
+    return { ...operation, idempotencyKey: this.#nextKey(), idempotencyScope: chooseScope(deadlineMs) };
+  }
+
+  #nextKey(): Uint8Array {
+    return utf8(`${this.#prefix}${(++this.#count).toString(36)}`);
   }
 }
 

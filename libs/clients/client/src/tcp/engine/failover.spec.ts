@@ -32,7 +32,8 @@ describe('a wrong guess of the leader', () => {
 
   it('probes with one operation, not with all that wait', async () => {
     const cluster = await FakeCluster.start(3);
-    const client = await cluster.readyClient();
+    // Without flow control, all of them reach the engine at once.
+    const client = await cluster.readyClient({ proxy: true });
     cluster.lead(0, 3);
     await cluster.clock.settle(
       Promise.all(Array.from({ length: 500 }, (_, i) => client.execute(put(`k${i}`)))),

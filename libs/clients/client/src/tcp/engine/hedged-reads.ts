@@ -140,10 +140,6 @@ export class HedgedRead implements OpSink, Ticket {
     this.#tag = tag;
   }
 
-  get sharedRetries(): OpSink['sharedRetries'] {
-    return this.#sink.sharedRetries;
-  }
-
   /** The node of the first attempt while it has not responded; 0 = none. */
   get requestedNode(): NodeId | 0 {
     const first = this.#tries[FIRST];

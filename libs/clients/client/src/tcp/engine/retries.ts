@@ -1,5 +1,5 @@
 import { type Clock, type Random, fullJitterMs } from '@holdfast/io';
-import { Consistency, type ErrorCode, ERRORS, HoldfastError } from '@holdfast/wire';
+import { Consistency, ERRORS, HoldfastError } from '@holdfast/wire';
 import { ATTEMPTS_MAX, CONNECTIONS_LOST_MAX, RETRY_BUDGET, RETRY_MS } from '../../base/limits.ts';
 import type { NodeLink } from '../link/node-link.ts';
 import type { ClientObserver } from '../../base/observer.ts';
@@ -97,25 +97,13 @@ export class Retries {
       backoffMs: fullJitterMs(RETRY_MS, op.attempts - 1, this.#random),
       retryAfterMs: error.retryAfterMs ?? 0,
     });
-    if (choice.kind === 'retry' && this.#pay(op, code)) {
+    if (choice.kind === 'retry' && this.#budget.spend(op.load?.tenant)) {
       this.#observer.retried?.(code, choice.delayMs);
       op.trace?.retried(code);
       this.#pending.wakeIn(op, choice.delayMs);
       return;
     }
     this.#pending.fail(op, error);
-  }
-
-  /**
-   * Charges the budget for a retry; false when it is spent. One write stall refuses thousands of operations of a `setMany`, which is
-   * far more than the budget. They share their retries, and the window of the call limits the load that they cause.
-   */
-  #pay(op: PendingOp, code: ErrorCode): boolean {
-    const shared = code === 'HF_OVERLOADED' ? op.sink?.sharedRetries : undefined;
-    if (shared !== undefined && op.attempts <= shared.paid) return true;
-    if (!this.#budget.spend(op.load?.tenant)) return false;
-    if (shared !== undefined) shared.paid++;
-    return true;
   }
 
   /** Sends the operation to another node or range at once if the error requires that. */

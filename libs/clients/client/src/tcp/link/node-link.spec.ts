@@ -4,7 +4,7 @@ import { put } from '../../../testing/ops.ts';
 
 it('sends what waited behind operations that were given up', async () => {
   const cluster = await FakeCluster.start(1);
-  const client = await cluster.readyClient();
+  const client = await cluster.readyClient({ proxy: true });
   const { clock } = cluster;
   let isSilent = true;
   cluster.node(1).script = () => isSilent;

@@ -1,0 +1,113 @@
+import { asError } from '@holdfast/io';
+import { HoldfastError } from '@holdfast/wire';
+
+/** The input of a bulk call: an array, or any other iterable, such as a generator or a stream. It is read as fast as it can be sent. */
+export type BulkInput<T> = Iterable<T> | AsyncIterable<T>;
+
+/** Reads the input of a bulk call in groups, and converts its entries. It is at most one entry ahead of its groups. */
+export class BulkReader<Entry, Converted> {
+  readonly #source:
+    | { readonly isAsync: false; readonly iterator: Iterator<Entry> }
+    | { readonly isAsync: true; readonly iterator: AsyncIterator<Entry> };
+  readonly #convert: (entry: Entry) => Converted;
+  readonly #sizeOf: (converted: Converted) => number;
+  /** Of a collection; 0 for an iterator. */
+  readonly #length: number = 0;
+  #readCount = 0;
+  /** The next group, as far as it has been read. */
+  #group: Converted[] = [];
+  #groupBytes = 0;
+  #isDone = false;
+
+  constructor(
+    input: BulkInput<Entry>,
+    convert: (entry: Entry) => Converted,
+    sizeOf: (converted: Converted) => number,
+  ) {
+    this.#convert = convert;
+    this.#sizeOf = sizeOf;
+    if (!(Symbol.iterator in input)) {
+      this.#source = { isAsync: true, iterator: input[Symbol.asyncIterator]() };
+    } else if (Array.isArray(input) || input instanceof Map || input instanceof Set) {
+      // Callers often clear a collection as soon as they have passed it on.
+      const entries = Array.from<Entry>(input);
+      this.#length = entries.length;
+      this.#source = { isAsync: false, iterator: entries.values() };
+    } else {
+      this.#source = { isAsync: false, iterator: input[Symbol.iterator]() };
+    }
+  }
+
+  /** The last group has been returned. */
+  get isDone(): boolean {
+    return this.#isDone;
+  }
+
+  /**
+   * The next group, which is empty only if the input is. An entry above `bytesMax` is alone in its group.
+   * @throws the error of the input or of the conversion
+   */
+  read(bytesMax: number, countMax = Number.POSITIVE_INFINITY): Converted[] | Promise<Converted[]> {
+    const source = this.#source;
+    if (source.isAsync) return this.#readAsync(source.iterator, bytesMax, countMax);
+    for (;;) {
+      const group = this.#add(source.iterator.next(), bytesMax, countMax);
+      if (group !== undefined) return group;
+    }
+  }
+
+  /** Lets an iterator that was not read to its end free its resources. */
+  close(): void {
+    if (this.#isDone) return;
+    // The error that has stopped the call is more useful than one of its cleanup.
+    new Promise((resolve) => resolve(this.#source.iterator.return?.())).catch(() => undefined);
+  }
+
+  /**
+   * Completes the results of a call that has stopped with an error for each entry that was not sent.
+   * @param cause why it has stopped
+   */
+  withUnsent<Result>(results: readonly Result[], cause: unknown): (Result | HoldfastError)[] {
+    const isOwn = cause instanceof HoldfastError && cause.outcome === 'not_applied';
+    const error = new HoldfastError(isOwn ? cause.code : 'HF_CANCELLED', {
+      outcome: 'not_applied',
+      detail: `not sent, because the call has stopped: ${(isOwn ? cause.detail : undefined) ?? asError(cause).message}`,
+      cause,
+    });
+    // An iterator that has thrown can have no unsent entry, and its failure must still be reported.
+    const count = Math.max(this.#length, this.#readCount, this.#isDone ? 0 : results.length + 1);
+    return Array.from({ length: count }, (_, i) => (i < results.length ? results[i] : error));
+  }
+
+  async #readAsync(iterator: AsyncIterator<Entry>, bytesMax: number, countMax: number): Promise<Converted[]> {
+    for (;;) {
+      const group = this.#add(await iterator.next(), bytesMax, countMax);
+      if (group !== undefined) return group;
+    }
+  }
+
+  /** Returns the group that this step of the iterator has completed, if any. */
+  #add(step: IteratorResult<Entry>, bytesMax: number, countMax: number): Converted[] | undefined {
+    const group = this.#group;
+    if (step.done === true) {
+      this.#isDone = true;
+      return group;
+    }
+    this.#readCount++;
+    const converted = this.#convert(step.value);
+    const bytes = this.#sizeOf(converted);
+    if (group.length === 0 || (group.length < countMax && this.#groupBytes + bytes <= bytesMax)) {
+      group.push(converted);
+      this.#groupBytes += bytes;
+      return undefined;
+    }
+    this.#group = [converted];
+    this.#groupBytes = bytes;
+    return group;
+  }
+}
+
+/** The error of a group for which the explicit deadline of its call has left no time. */
+export function lateGroupError(): HoldfastError {
+  return new HoldfastError('HF_DEADLINE_EXCEEDED', { detail: 'the deadline of the call has passed' });
+}

@@ -1,0 +1,102 @@
+/** The flow control of the calls that are no single operations (ADR 0172). A client that acts for others makes them at once. */
+import { classifyStatement, type StatementRunner } from '@holdfast/query';
+import type { CallOptions, Transport } from '@holdfast/transport';
+import { DEADLINE_MS_MAX, HoldfastError } from '@holdfast/wire';
+import { findFlow } from '../base/flow/flow-controlled-transport.ts';
+import { Claim } from '../base/flow/lane.ts';
+import { FLOW_DEADLINE_SHARE, FLOW_REQUEST_BYTES } from '../base/limits.ts';
+
+interface ControlledRequest<Options, Result> {
+  /** The cost of its content. Default 0. */
+  readonly bytes?: number;
+  /** Gets the options with what is left of an explicit deadline. */
+  readonly send: (options: Options) => Promise<Result>;
+  /** Whether it can be sent again after a refusal, although a proxy may have delivered another copy of it. Default: no. */
+  readonly isRepeatable?: () => boolean;
+}
+
+/** Sends a request when the window has room for it. */
+export async function controlRequest<Options extends CallOptions, Result>(
+  transport: Transport,
+  given: Options,
+  { bytes = 0, send, isRepeatable }: ControlledRequest<Options, Result>,
+): Promise<Result> {
+  const control = findFlow(transport)?.control;
+  if (control === undefined) return send(given);
+  const { clock } = transport;
+  const { deadlineMs, signal } = given;
+  const lane = deadlineMs === undefined ? control.lanes.requests : control.lanes.timed;
+  const claim = new Claim(lane).begin(lane, FLOW_REQUEST_BYTES + bytes, clock.monotonicMs(), deadlineMs);
+  let wait = control.tryAcquire(claim, claim.sinceMs) ? undefined : control.acquire(claim, signal);
+  for (let options = given; ;) {
+    if (wait !== undefined) {
+      options = { ...options };
+      await wait;
+      options = claim.withRemainingDeadline(options, clock.monotonicMs());
+    }
+    try {
+      const result = await send(options);
+      control.complete(claim);
+      return result;
+    } catch (error) {
+      const failure = error instanceof HoldfastError ? error : undefined;
+      wait =
+        failure !== undefined && isRepeatable?.() === true
+          ? control.reacquire(claim, failure, signal)
+          : undefined;
+      if (wait !== undefined) continue;
+      control.complete(claim, failure);
+      throw error;
+    }
+  }
+}
+
+/** Sends each page of a statement when the window has room for it. */
+export function controlStatements(transport: Transport, statements: StatementRunner): StatementRunner {
+  if (findFlow(transport) === undefined) return statements;
+  return {
+    page: (request) =>
+      controlRequest(transport, request, {
+        bytes: request.parameters.reduce((sum, { length }) => sum + length, request.text.length),
+        send: (left) => statements.page(left),
+        isRepeatable: () => request.transaction !== undefined || classifyStatement(request.text) === 'read',
+      }),
+  };
+}
+
+/**
+ * Begins an interactive transaction when the window has room for it. Otherwise the commits of a burst would wait behind all its reads.
+ * The room is returned after a while, because the function may be waiting for a transaction that has not begun.
+ */
+export async function controlTransaction<Result>(
+  transport: Transport,
+  given: CallOptions,
+  run: (options: CallOptions) => Promise<Result>,
+): Promise<Result> {
+  const control = findFlow(transport)?.control;
+  if (control === undefined) return run(given);
+  const { clock } = transport;
+  const lane = control.lanes.transactions;
+  const claim = new Claim(lane).begin(lane, FLOW_REQUEST_BYTES, clock.monotonicMs(), given.deadlineMs);
+  let options = given;
+  if (!control.tryAcquire(claim, claim.sinceMs)) {
+    options = { ...given };
+    await control.acquire(claim, options.signal);
+    options = claim.withRemainingDeadline(options, clock.monotonicMs());
+  }
+  let hasRoom = true;
+  const release = (): void => {
+    if (hasRoom) control.release(claim);
+    hasRoom = false;
+  };
+  const cancelTimer = clock.schedule(
+    FLOW_DEADLINE_SHARE * Math.min(transport.deadlineMs, DEADLINE_MS_MAX),
+    release,
+  );
+  try {
+    return await run(options);
+  } finally {
+    cancelTimer();
+    release();
+  }
+}

@@ -1,0 +1,252 @@
+import { type Cancel, type Clock, equalJitterMs, type Random } from '@holdfast/io';
+import type { AbortSignalLike } from '@holdfast/transport';
+import { DEADLINE_MS_MAX, HoldfastError } from '@holdfast/wire';
+import { cancelledError, closedError, isAnswer, isRefusal } from '../error-classification.ts';
+import {
+  FLOW_CHECK_MS,
+  FLOW_DEADLINE_SHARE,
+  FLOW_IDLE_MS,
+  FLOW_LANE_RESERVE_BYTES,
+  FLOW_PAUSE_MS,
+  FLOW_RESEND_MAX,
+} from '../limits.ts';
+import { CongestionWindow } from './congestion-window.ts';
+import { type Claim, Lane, type Waiter } from './lane.ts';
+
+/**
+ * Decides when the calls of a client are sent (ADR 0172). A call gets room from {@link tryAcquire}, {@link acquire} or {@link take}, and
+ * returns it exactly once, with {@link complete} or {@link release}. A wait that rejects leaves the call without room.
+ *
+ * Waits are promises, so that a call continues in the asynchronous context of its caller, where traces are found.
+ */
+export class FlowControl {
+  readonly lanes = {
+    /** Single calls with an explicit deadline, whose time is already running. */
+    timed: new Lane(),
+    reads: new Lane(),
+    writes: new Lane(),
+    /** Statements, and requests for queues and rate limits. */
+    requests: new Lane(),
+    /** The starts of interactive transactions. */
+    transactions: new Lane(),
+    bulk: new Lane(),
+  } as const;
+  readonly #allLanes: readonly Lane[] = Object.values(this.lanes);
+  readonly #clock: Clock;
+  readonly #random: Random;
+  readonly #deadlineMs: number;
+  readonly #window: CongestionWindow;
+  readonly #paused = new Set<Waiter>();
+  #usedBytes = 0;
+  #waitingCount = 0;
+  #answeredAtMs = Number.NEGATIVE_INFINITY;
+  #probedAtMs = Number.NEGATIVE_INFINITY;
+  /** Set while calls wait. */
+  #cancelCheck: Cancel | undefined;
+  #isClosed = false;
+
+  /** @param deadlineMs the default deadline of the client */
+  constructor(clock: Clock, random: Random, deadlineMs: number) {
+    this.#clock = clock;
+    this.#random = random;
+    this.#deadlineMs = deadlineMs;
+    this.#window = new CongestionWindow(FLOW_DEADLINE_SHARE * deadlineMs);
+  }
+
+  get windowBytes(): number {
+    return this.#window.bytes;
+  }
+
+  get waitingCount(): number {
+    return this.#waitingCount;
+  }
+
+  /** Takes room if the call need not wait. */
+  tryAcquire(claim: Claim, nowMs: number): boolean {
+    if (this.#usedBytes === 0 && nowMs - this.#answeredAtMs > FLOW_IDLE_MS) this.#window.reset();
+    if (this.#isClosed || claim.lane.first !== undefined || !this.#hasRoom(claim.lane)) return false;
+    this.take(claim, nowMs);
+    return true;
+  }
+
+  /**
+   * Waits for room, after {@link tryAcquire} has failed.
+   * @throws HoldfastError `HF_DEADLINE_EXCEEDED` or `HF_CANCELLED`, with the outcome `not_applied`
+   */
+  acquire(claim: Claim, signal?: AbortSignalLike): Promise<void> {
+    return this.#wait(claim, signal, undefined, undefined);
+  }
+
+  /** Takes room even if there is none, for an operation whose group has already waited. */
+  take(claim: Claim, nowMs: number): void {
+    this.#usedBytes += claim.bytes;
+    claim.lane.usedBytes += claim.bytes;
+    claim.sentAtMs = nowMs;
+    if (claim.refusals === 0) claim.firstSentAtMs = nowMs;
+    claim.isLimited = 2 * this.#usedBytes >= this.#window.bytes;
+  }
+
+  /** Returns the room of a call that has ended, and learns from it. @param error undefined after a success */
+  complete(claim: Claim, error?: HoldfastError): void {
+    const nowMs = this.#clock.monotonicMs();
+    if (error === undefined || isAnswer(error)) {
+      this.#answeredAtMs = nowMs;
+      if (claim.isLimited) this.#window.answered(claim.bytes, claim.sentAtMs, nowMs);
+    } else if (isRefusal(error)) {
+      this.#window.refused(claim.sentAtMs, nowMs);
+    }
+    this.release(claim);
+  }
+
+  release(claim: Claim): void {
+    this.#free(claim);
+    if (this.#waitingCount > 0) this.#admit();
+  }
+
+  /**
+   * In place of {@link complete}: waits until a refused call may be sent again.
+   * @returns undefined if the error is final, and the call still has its room
+   */
+  reacquire(claim: Claim, error: HoldfastError, signal?: AbortSignalLike): Promise<void> | undefined {
+    if (!isRefusal(error) || this.#isClosed || signal?.aborted === true) return undefined;
+    const nowMs = this.#clock.monotonicMs();
+    const untilMs =
+      nowMs + (error.retryAfterMs ?? 0) + equalJitterMs(FLOW_PAUSE_MS, claim.refusals, this.#random);
+    // The answers to other calls must not keep this one alive for ever, or beyond the lifetime of its idempotency key.
+    const resendMsMax = Math.min(FLOW_RESEND_MAX.deadlines * this.#deadlineMs, FLOW_RESEND_MAX.ms);
+    if (untilMs >= Math.min(this.#expiresAtMs(claim), claim.firstSentAtMs + resendMsMax)) return undefined;
+    claim.refusals++;
+    this.#window.refused(claim.sentAtMs, nowMs);
+    return this.#wait(claim, signal, error, untilMs);
+  }
+
+  /** Rejects the wait of a call, if it has one. */
+  withdraw({ waiter }: Claim, error: HoldfastError): void {
+    if (waiter === undefined) return;
+    this.#remove(waiter);
+    waiter.reject(error);
+    if (waiter.pausedUntilMs !== undefined) this.release(waiter.claim);
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const lane of this.#allLanes)
+      while (lane.first !== undefined) this.withdraw(lane.first.claim, closedError());
+    for (const { claim } of this.#paused) this.withdraw(claim, closedError());
+  }
+
+  #hasRoom(lane: Lane): boolean {
+    return this.#usedBytes < this.#window.bytes || lane.usedBytes < FLOW_LANE_RESERVE_BYTES;
+  }
+
+  #free({ lane, bytes }: Claim): void {
+    this.#usedBytes -= bytes;
+    lane.usedBytes -= bytes;
+  }
+
+  /** When a waiting call fails, unless an answer moves the queue first. */
+  #expiresAtMs({ endsAtMs, sinceMs }: Claim): number {
+    return Number.isFinite(endsAtMs) ? endsAtMs : Math.max(sinceMs, this.#answeredAtMs) + this.#deadlineMs;
+  }
+
+  #wait(
+    claim: Claim,
+    signal: AbortSignalLike | undefined,
+    refusal: HoldfastError | undefined,
+    pausedUntilMs: number | undefined,
+  ): Promise<void> {
+    if (this.#isClosed) return Promise.reject(closedError());
+    if (signal?.aborted === true) return Promise.reject(cancelledError(signal.reason));
+    return new Promise((resolve, reject) => {
+      const cancels: Cancel[] = [];
+      const waiter: Waiter = {
+        claim,
+        resolve,
+        reject,
+        cancels,
+        refusal,
+        pausedUntilMs,
+        previous: undefined,
+        next: undefined,
+      };
+      claim.waiter = waiter;
+      if (pausedUntilMs === undefined) claim.lane.push(waiter);
+      else this.#paused.add(waiter);
+      this.#waitingCount++;
+      this.#cancelCheck ??= this.#clock.schedule(FLOW_CHECK_MS, this.#check);
+      if (Number.isFinite(claim.endsAtMs)) {
+        const leftMs = Math.min(Math.max(0, claim.endsAtMs - this.#clock.monotonicMs()), DEADLINE_MS_MAX);
+        cancels.push(this.#clock.schedule(leftMs, () => this.#expire(waiter)));
+      }
+      if (signal === undefined) return;
+      const abort = (): void => this.withdraw(claim, cancelledError(signal.reason));
+      signal.addEventListener('abort', abort);
+      cancels.push(() => signal.removeEventListener('abort', abort));
+    });
+  }
+
+  #remove(waiter: Waiter): void {
+    if (!this.#paused.delete(waiter)) waiter.claim.lane.remove(waiter);
+    waiter.claim.waiter = undefined;
+    for (const cancel of waiter.cancels) cancel();
+    if (--this.#waitingCount > 0) return;
+    this.#cancelCheck?.();
+    this.#cancelCheck = undefined;
+  }
+
+  #expire({ claim, refusal }: Waiter): void {
+    const detail = Number.isFinite(claim.endsAtMs)
+      ? 'the call was not sent in time, because it waited behind other calls of its client'
+      : `the call was not sent, because no earlier call of its client has been answered for ${this.#deadlineMs} ms`;
+    this.withdraw(claim, refusal ?? new HoldfastError('HF_DEADLINE_EXCEEDED', { detail }));
+  }
+
+  /** Fills the window, always from the lane that has the least of it. */
+  #admit(): void {
+    for (;;) {
+      let next: Lane | undefined;
+      for (const lane of this.#allLanes)
+        if (lane.first !== undefined && (next === undefined || lane.usedBytes < next.usedBytes)) next = lane;
+      if (next?.first === undefined || !this.#hasRoom(next)) return;
+      this.#grant(next.first, this.#clock.monotonicMs());
+    }
+  }
+
+  #grant(waiter: Waiter, nowMs: number): void {
+    if (nowMs >= this.#expiresAtMs(waiter.claim)) return this.#expire(waiter);
+    this.#remove(waiter);
+    this.take(waiter.claim, nowMs);
+    waiter.resolve();
+  }
+
+  /** One timer serves all waiting calls. Those whose pause ends in the same interval can then share a request again. */
+  readonly #check = (): void => {
+    this.#cancelCheck = this.#clock.schedule(FLOW_CHECK_MS, this.#check);
+    const nowMs = this.#clock.monotonicMs();
+    for (const waiter of this.#paused) {
+      if ((waiter.pausedUntilMs ?? nowMs) > nowMs) continue;
+      this.#paused.delete(waiter);
+      waiter.pausedUntilMs = undefined;
+      this.#free(waiter.claim);
+      waiter.claim.lane.unshift(waiter);
+    }
+    this.#admit();
+    const silenceMs = nowMs - this.#answeredAtMs;
+    if (silenceMs >= FLOW_CHECK_MS) this.#probe(nowMs);
+    if (silenceMs < this.#deadlineMs) return;
+    for (const lane of this.#allLanes) {
+      for (let waiter = lane.first; waiter !== undefined; waiter = waiter.next)
+        if (nowMs >= this.#expiresAtMs(waiter.claim)) this.#expire(waiter);
+    }
+  };
+
+  /** The window can be full of calls for an unavailable range. A call that is newer than the last probe may be for another one. */
+  #probe(nowMs: number): void {
+    const { timed, reads, writes, requests } = this.lanes;
+    for (const { last } of [timed, reads, writes, requests]) {
+      if (last !== undefined && last.refusal === undefined && last.claim.sinceMs >= this.#probedAtMs)
+        this.#grant(last, nowMs);
+    }
+    this.#probedAtMs = nowMs;
+  }
+}

@@ -102,12 +102,32 @@ def impostor(
             server.shutdown()
 
 
+class Clock:
+    """Stands in for `time.monotonic`, so that a test can let deadlines pass without waiting for them."""
+
+    def __init__(self) -> None:
+        self._real = time.monotonic
+        self._skipped_s = 0.0
+        self._lock = threading.Lock()
+
+    def __call__(self) -> float:
+        return self._real() + self._skipped_s
+
+    def advance(self, ms: float) -> None:
+        with self._lock:
+            self._skipped_s += ms / 1000
+
+
 class Proxy:
-    """A path to a gateway. It ends the connection at a response that it `loses` or a request it `drops`."""
+    """A path to a gateway. It ends the connection at a response that it `loses` or a request it `drops`.
+
+    A request without a body that it `refuses` gets the status 429, as from an overloaded gateway.
+    """
 
     def __init__(self, gateway: str) -> None:
         self.loses: Callable[[bytes], bool] = lambda _: False
         self.drops: Callable[[bytes], bool] = lambda _: False
+        self.refuses: Callable[[bytes], bool] = lambda _: False
         self.rewrites: Callable[[bytes], bytes] = lambda request: request
         self.lost = 0
         self.is_silent = False
@@ -150,7 +170,9 @@ class Proxy:
                 if (self.loses if is_response else self.drops)(data):
                     self.lost += 1
                     break
-                if not self.is_silent:
+                if not is_response and self.refuses(data):
+                    source.sendall(b"HTTP/1.1 429 Too Many Requests\r\ncontent-length: 0\r\n\r\n")
+                elif not self.is_silent:
                     target.sendall(data if is_response else self.rewrites(data))
         for end in (source, target):
             with suppress(OSError):

@@ -2,7 +2,7 @@
 
 import os
 import secrets
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
 from dataclasses import dataclass, field
 from datetime import UTC, date, datetime, timedelta, timezone
 from decimal import Decimal
@@ -103,6 +103,55 @@ async def test_reads_and_writes_more_keys_than_a_request_takes(keys: Keys) -> No
         with fails("HF_BAD_REQUEST"):
             await keys.delete_range(**bounds)
     assert await keys.delete_range(prefix="") == 1200
+
+
+async def test_bulk_calls_take_their_input_from_calls_of_the_same_client(keys: Keys) -> None:
+    await keys.set_many((f"a{n}", n) for n in range(300))
+    async with client_of(os.environ["GATEWAY_URL"], max_connections=1) as db:
+        own = db.keyspace(keys.name)
+        deleted = await own.delete_many(row.key async for row in own.scan(page_size=100))
+    assert ([each.existed for each in deleted], await keys.count()) == ([True] * 300, 0)
+
+
+async def test_a_bulk_call_stops_reading_when_it_fails_and_reports_each_entry(keys: Keys) -> None:
+    tokens, numbers = iter([os.environ["TOKEN"]]), iter(range(5000))
+    async with client_of(os.environ["GATEWAY_URL"], token=lambda: next(tokens, "revoked")) as db:
+        with pytest.raises(BatchError, match="HF_UNAUTHENTICATED") as caught:
+            await db.keyspace(keys.name).set_many((f"k{n}", n) for n in numbers)
+    results = caught.value.results
+    assert next(numbers) == len(results) < 1000
+    written = {f"k{n}": n for n, result in enumerate(results) if not isinstance(result, HoldfastError)}
+    assert written and await contents(keys) == written
+    assert {result.outcome for result in results[len(written) :]} == {"not_applied"}
+
+
+async def test_an_error_of_the_input_hides_nothing_that_was_written(keys: Keys) -> None:
+    def entries(count: int) -> Iterator[tuple[str, int]]:
+        yield from ((f"k{n}", n) for n in range(count))
+        raise OSError
+
+    with pytest.raises(OSError):
+        await keys.set_many(entries(2))
+    assert await keys.count() == 0
+    with pytest.raises(BatchError, match="OSError") as caught:
+        await keys.set_many(entries(1001))
+    failures = [result for result in caught.value.results if isinstance(result, HoldfastError)]
+    assert len(caught.value.results) == 1001 == len(failures) + await keys.count()
+
+
+async def test_a_repeated_bulk_enqueue_adds_only_the_missing_batches(keys: Keys) -> None:
+    tokens = iter([os.environ["TOKEN"]])
+    async with client_of(os.environ["GATEWAY_URL"], token=lambda: next(tokens, "revoked")) as db:
+        with pytest.raises(BatchError) as caught:
+            await db.keyspace(keys.name).queue("q").enqueue_many(range(210), idempotency_key=keys.name)
+        with fails("HF_UNAUTHENTICATED") as undivided:
+            await db.keyspace(keys.name).queue("q").enqueue_many([1, 2])
+    results = caught.value.results
+    assert [getattr(each, "outcome", None) for each in results] == [None] * 100 + ["not_applied"] * 110
+    assert not isinstance(undivided.value, BatchError)
+    enqueued = await keys.queue("q").enqueue_many(range(210), idempotency_key=keys.name)
+    assert (enqueued[:100], (await keys.queue("q").stats()).waiting) == (results[:100], 210)
+    assert len(await keys.queue("large").enqueue_many(["x" * 200_000] * 6)) == 6
 
 
 async def test_reads_more_bytes_than_a_response_takes(keys: Keys) -> None:

@@ -1,25 +1,33 @@
 """Bursts, cancellations and closing, with cases from the bug reports of httpcore and redis-py."""
 
 import asyncio
+import itertools
 import os
 import resource
 import secrets
+import signal
 import socket
+import sys
+import threading
+import time
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime, timedelta
 from functools import partial
+from types import FrameType
 from typing import Any
 
 import anyio
 import pytest
-from support import PATIENCE_MS, AsyncTools, Proxy, fails
+from support import PATIENCE_MS, AsyncTools, Clock, Proxy, fails
 
-from holdfast_kv import AsyncClient, AsyncMessage, Client, HoldfastError
+from holdfast_kv import BYTES, AsyncClient, AsyncMessage, AsyncTransaction, BatchError, Client, HoldfastError
 
 URL, TOKEN = os.environ["GATEWAY_URL"], os.environ["TOKEN"]
 # Nothing in these tests can be repaired by an expiry.
 LONG_MS = 10 * PATIENCE_MS
+# A refused call can last for three of these.
+DEADLINE_MS = 20_000
 Work = Callable[[], Awaitable[object]]
 Cancel = Callable[[Work, Work], Awaitable[None]]
 
@@ -45,6 +53,12 @@ def few_files() -> Iterator[None]:
     resource.setrlimit(resource.RLIMIT_NOFILE, (256, limits[1]))
     yield
     resource.setrlimit(resource.RLIMIT_NOFILE, limits)
+
+
+@pytest.fixture
+def clock(monkeypatch: pytest.MonkeyPatch) -> Clock:
+    monkeypatch.setattr(time, "monotonic", clock := Clock())
+    return clock
 
 
 async def by_scope(work: Work, moment: Work) -> None:
@@ -95,10 +109,181 @@ async def test_a_lock_is_renewed_and_released_while_calls_have_all_connections(n
 
 
 @pytest.mark.anyio
-async def test_the_default_deadline_does_not_count_a_backlog_that_advances(name: str) -> None:
-    async with connect(max_connections=1, deadline_ms=4000) as db:
-        times = [datetime.now(UTC) + timedelta(seconds=step) for step in range(1, 7)]
-        await asyncio.gather(*(db.keyspace("default").get(name, at=at) for at in times))
+async def test_a_bulk_load_and_a_burst_finish_on_a_slow_path(name: str, proxy: Proxy, clock: Clock) -> None:
+    path = threading.Lock()
+
+    def carry(data: bytes) -> bytes:
+        """Takes one request at a time, and less than half of the load in one deadline."""
+        if data.startswith((b"GET ", b"POST ", b"PUT ")):
+            path.acquire()
+        clock.advance(len(data) / 32)
+        return data
+
+    def free(data: bytes) -> bool:
+        if data.startswith(b"HTTP/"):
+            path.release()
+        return False
+
+    proxy.rewrites, proxy.loses = carry, free
+    async with connect(proxy.url) as db:
+        keys = db.keyspace("default", BYTES)
+        await asyncio.gather(
+            keys.set_many((f"{name}/bulk/{n}", bytes(10_000)) for n in range(100)),
+            *(keys.set(f"{name}/single/{n}", bytes(80_000)) for n in range(40)),
+        )
+        assert await keys.count(prefix=name) == 140
+
+
+@pytest.mark.anyio
+async def test_no_default_deadline_passes_while_a_burst_is_being_started(name: str, clock: Clock) -> None:
+    async def block_the_loop() -> None:
+        clock.advance(2 * PATIENCE_MS)
+
+    async with connect(max_connections=2) as db:
+        keys = db.keyspace("default")
+        await asyncio.gather(*(keys.increment(name) for _ in range(10)), block_the_loop())
+
+
+@pytest.mark.anyio
+async def test_waiting_calls_fail_unsent_when_nothing_is_answered(
+    name: str, proxy: Proxy, clock: Clock
+) -> None:
+    proxy.is_silent, has_arrived = True, threading.Event()
+    proxy.drops = lambda _: bool(has_arrived.set())  # type: ignore[func-returns-value]
+    async with connect(proxy.url, max_connections=1) as db:
+        keys = db.keyspace("default")
+        stuck = asyncio.ensure_future(keys.get(name, deadline_ms=LONG_MS))
+        calls = [keys.set_many({name: 1}), *(keys.set(name, n) for n in range(20))]
+        waiting = asyncio.gather(*calls, return_exceptions=True)
+        await asyncio.sleep(0)
+        await asyncio.to_thread(has_arrived.wait)
+        clock.advance(PATIENCE_MS)
+        errors: list[Any] = await waiting
+        assert {(error.code, error.outcome) for error in errors} == {("HF_DEADLINE_EXCEEDED", "not_applied")}
+        stuck.cancel()
+        proxy.is_silent = False
+        assert await keys.get(name) is None
+
+
+@pytest.mark.anyio
+async def test_a_refused_call_lasts_only_while_others_are_answered(
+    name: str, proxy: Proxy, clock: Clock
+) -> None:
+    was_refused = threading.Event()
+
+    def refuse_deletions(data: bytes) -> bool:
+        if is_deletion := data.startswith(b"DELETE"):
+            was_refused.set()
+        return is_deletion
+
+    proxy.refuses = refuse_deletions
+    async with connect(proxy.url, deadline_ms=DEADLINE_MS, pipelining=False) as db:
+        keys = db.keyspace("default")
+        deletion = asyncio.ensure_future(keys.delete(name))
+        for _ in range(6):
+            assert await asyncio.to_thread(was_refused.wait, DEADLINE_MS / 1000)
+            was_refused.clear()
+            clock.advance(DEADLINE_MS / 4)
+            await keys.get(name)
+        proxy.refuses = lambda _: False
+        await deletion
+
+        proxy.refuses = lambda _: not clock.advance(DEADLINE_MS / 4)  # type: ignore[func-returns-value]
+        with fails("HF_OVERLOADED"):
+            await keys.delete(name)
+
+
+def test_a_bulk_call_waits_for_its_own_debt_at_a_rate_limit(name: str, proxy: Proxy, clock: Clock) -> None:
+    with Client(URL, token=TOKEN, deadline_ms=PATIENCE_MS) as db:
+        grants: Any = [{"role": "write", "keyspace": "default"}]
+        token = db.access.create_key(tenant=name, grants=grants, requests_per_second=200).key
+    delays_ms = iter([DEADLINE_MS])
+
+    def delay_a_refusal(data: bytes) -> bool:
+        if data.startswith(b"HTTP/1.1 429"):
+            clock.advance(next(delays_ms, 0))
+        return False
+
+    proxy.loses = delay_a_refusal
+    with Client(proxy.url, token=token, deadline_ms=DEADLINE_MS) as db:
+        assert len(db.keyspace("default").set_many((f"{name}/{n}", n) for n in range(300))) == 300
+
+
+def test_an_explicit_deadline_limits_a_whole_bulk_call(name: str, clock: Clock) -> None:
+    def entries() -> Iterator[tuple[str, int]]:
+        for n in itertools.count():
+            clock.advance(PATIENCE_MS if n == 300 else 0)
+            yield f"{name}/{n}", n
+
+    with Client(URL, token=TOKEN, deadline_ms=PATIENCE_MS) as db:
+        with fails("HF_DEADLINE_EXCEEDED", "unknown") as caught:
+            db.keyspace("default").set_many(entries(), deadline_ms=PATIENCE_MS)
+        assert isinstance(caught.value, BatchError)
+        outcomes = [getattr(result, "outcome", "applied") for result in caught.value.results]
+        stored = db.keyspace("default").count(prefix=name)
+    assert outcomes == ["applied"] * stored + ["not_applied"] * (len(outcomes) - stored)
+
+
+@pytest.mark.anyio
+async def test_a_read_overtakes_a_backlog_of_writes(name: str) -> None:
+    async with connect(max_connections=1) as db:
+        keys = db.keyspace("default")
+        writes = [asyncio.ensure_future(keys.increment(name)) for _ in range(30)]
+        await writes[0]
+        assert (item := await keys.get(name)) and item.value <= 2
+        await asyncio.gather(*writes)
+
+
+@pytest.mark.anyio
+async def test_transactions_that_have_begun_go_before_new_ones(name: str) -> None:
+    running: set[int] = set()
+
+    async def run(n: int) -> int:
+        async def copy(tx: AsyncTransaction) -> int:
+            await tx.get(keys, f"{name}/{n}")
+            tx.set(keys, f"{name}/{n}", n)
+            running.add(n)
+            return len(running)
+
+        count = await db.transaction(copy)
+        running.remove(n)
+        return count
+
+    async with connect(max_connections=2) as db:
+        keys = db.keyspace("default")
+        assert max(await asyncio.gather(*map(run, range(30)))) < 10
+
+
+def test_an_interrupt_at_any_point_leaks_no_room(name: str) -> None:
+    def interrupt(frame: FrameType, event: str, _: object) -> None:
+        is_point = event in ("call", "c_return") and frame.f_code.co_filename.endswith("flow.py")
+        if is_point and next(points) == target:
+            raise KeyboardInterrupt
+
+    with Client(URL, token=TOKEN, deadline_ms=PATIENCE_MS, max_connections=1) as db:
+        keys = db.keyspace("default")
+        for target in itertools.count():  # noqa: B007
+            points = itertools.count()
+            try:
+                sys.setprofile(interrupt)
+                keys.get(name)
+                break
+            except KeyboardInterrupt:
+                continue
+            finally:
+                sys.setprofile(None)
+        assert target > 10 and keys.get(name) is None
+
+
+def test_the_waiting_main_thread_handles_a_signal_that_another_has_received(name: str) -> None:
+    with Client(URL, token=TOKEN, deadline_ms=PATIENCE_MS) as db:
+        worker = db.queue(name).work(lambda _: signal.pthread_kill(threading.get_ident(), signal.SIGUSR1))
+        previous = signal.signal(signal.SIGUSR1, lambda *_: worker.stop())
+        try:
+            db.queue(name).enqueue(1, delay_ms=100)
+            worker.wait()
+        finally:
+            signal.signal(signal.SIGUSR1, previous)
 
 
 @pytest.mark.usefixtures("few_files")
@@ -310,7 +495,7 @@ async def test_concurrent_calls_share_requests(name: str, proxy: Proxy, pipelini
         await asyncio.gather(*(keys.set(f"{name}/{n}", value) for n, value in enumerate(values)))
         *items, absent = await asyncio.gather(*(keys.get(f"{name}/{n}") for n in range(21)))
     assert ([item and item.value for item in items], absent) == (values, None)
-    assert b"".join(sent).count(b" HTTP/1.1\r\n") == (4 if pipelining else 41)
+    assert b"".join(sent).count(b" HTTP/1.1\r\n") == (2 if pipelining else 41)
 
 
 @pytest.mark.anyio

@@ -107,6 +107,8 @@ def test_a_child_has_its_own_connections(
         db.close()
         return value, len(connections)
 
+    # This opens the connection that the child inherits.
+    keys.get("n")
     monkeypatch.setattr(socket, "create_connection", record)
     assert in_child(child) == "(1, 1)"
     assert (keys.increment("n").value, connections) == (2, [])

@@ -2,7 +2,7 @@
 
 import asyncio
 import inspect
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Iterable
 from contextlib import AbstractContextManager, suppress
 from typing import Any, TypeAlias, TypeVar
 
@@ -13,6 +13,7 @@ from ._callbacks import reject_pending
 T = TypeVar("T")
 
 Returns: TypeAlias = Awaitable[T]
+BulkInput: TypeAlias = Iterable[T] | AsyncIterable[T]
 Mutex = asyncio.Lock
 CANCELLATIONS: tuple[type[BaseException], ...] = (asyncio.CancelledError,)
 
@@ -32,6 +33,22 @@ class Flag:
             async with asyncio.timeout(None if timeout_ms is None else timeout_ms / 1000):
                 await self._event.wait()
         return self.is_set()
+
+
+class _Items(AsyncIterator[T]):
+    """Unlike an asynchronous generator, it need not be closed."""
+
+    def __init__(self, items: Iterable[T]) -> None:
+        self._items = iter(items)
+
+    async def __anext__(self) -> T:
+        for item in self._items:
+            return item
+        raise StopAsyncIteration
+
+
+def iterate(source: BulkInput[T]) -> AsyncIterator[T]:
+    return aiter(source) if isinstance(source, AsyncIterable) else _Items(source)
 
 
 def current_loop() -> object:

@@ -36,7 +36,7 @@ class LeaseReference(Protocol):
 
 class CallOptions(TypedDict, total=False):
     deadline_ms: int | None
-    """Limits the wait for a connection, the request and its retries. Defaults to that of the client."""
+    """Counts from the call, unlike the deadline of the client, which begins when a request is sent."""
 
 
 class ReadOptions(CallOptions, total=False):
@@ -151,6 +151,10 @@ class SetOptions(WriteOptions, SetStepOptions, Where, Replacement, total=False):
 
 
 class SetManyOptions(ChangeOptions, Fenced, SetStepOptions, Where, total=False):
+    return_existed: bool | None
+
+
+class DeleteManyOptions(ChangeOptions, Fenced, Where, total=False):
     return_existed: bool | None
 
 

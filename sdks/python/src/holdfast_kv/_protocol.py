@@ -23,7 +23,9 @@ PAGE_ROWS_MAX = 1000
 # The attempts of a call with at most this deadline arrive within the five minutes of a brief record.
 _BRIEF_CALL_MS_MAX = 120_000
 
-Pool: TypeAlias = Literal["calls", "renewals", "releases", "settlements", "polls", "watches"]
+Pool: TypeAlias = Literal["calls", "control", "renewals", "releases", "settlements", "polls", "watches"]
+# `starts` has the first requests of transactions with a function, and `begun` has their later ones.
+Lane: TypeAlias = Literal["reads", "writes", "requests", "large", "bulk", "starts", "begun"]
 
 
 @dataclass
@@ -42,6 +44,10 @@ class Request:
             repeat requests.
         expects_no_content: Whether a success has no body.
         pool: The connections that it uses. A long poll uses `polls`, of whose slots its caller holds one.
+            Of the other `calls`, those for locks, leases, receives and administration use `control`.
+        lane: Where it waits for room in the window, unless that follows from its kind and its cost.
+        keys: The number of its operations or messages, if its path does not name one key.
+        continues: Whether it is a later request of a bulk call.
         steps: The gateway applies the deadline to each step of its work, so the response can take longer.
         keeps_digits: Whether the fractions in the response remember their text, for a model.
         has_write_window: Whether it can write to a leaderless keyspace; see `WriteWindows`.
@@ -61,6 +67,9 @@ class Request:
     recognizes_copies: bool = False
     expects_no_content: bool = False
     pool: Pool = "calls"
+    lane: Lane | None = None
+    keys: int = 0
+    continues: bool = False
     steps: int = 1
     keeps_digits: bool = False
     has_write_window: bool = False

@@ -477,22 +477,20 @@ class PlacementDecision:
 
 
 class BatchError(HoldfastError):
-    """Some operations of a batch have failed. The code is that of the first failure.
+    """Some entries of a batch or of a bulk call have failed. The code is that of the first failure.
 
     The outcome is `not_applied` only if certainly nothing was written.
     """
 
     results: list[Any]
-    """For each operation, in order: its result or its `HoldfastError`."""
+    """For each entry, in order: its result or its `HoldfastError`. Of an iterator, those that were read."""
 
 
-def batch_error(results: list[Any], writes: list[bool]) -> BatchError:
+def batch_error(results: list[Any], has_effect: bool) -> BatchError:
     failures = [result for result in results if isinstance(result, HoldfastError)]
-    has_effect = any(
-        result.outcome != "not_applied" if isinstance(result, HoldfastError) else is_write
-        for result, is_write in zip(results, writes, strict=True)
-    )
-    detail = f"{len(failures)} of {len(results)} operations have failed; the first: {failures[0].detail}"
+    uncertain = sum(failure.outcome != "not_applied" for failure in failures)
+    caveat = f", of which {uncertain} may have been applied" if uncertain else ""
+    detail = f"{len(failures)} of {len(results)} entries have failed{caveat}; the first: {failures[0].detail}"
     error = BatchError(failures[0].code, detail, outcome="unknown" if has_effect else "not_applied")
     error.results, error.__cause__ = results, failures[0]
     return error

@@ -42,6 +42,16 @@ def may_retry(request: Request, error: HoldfastError) -> bool:
     return request.kind != "unrepeatable" or error.outcome == "not_applied"
 
 
+def is_answer(error: HoldfastError) -> bool:
+    """Whether the error is the result of a request, and not a sign that the cluster could not process it."""
+    return error.code in ("HF_CONFLICT", "HF_LOCK_BUSY") if error.retryable else error.code != "HF_CANCELLED"
+
+
+def is_refusal(error: HoldfastError) -> bool:
+    """Whether the request has only come too early. Unlike a rate limit, a full quota has no `Retry-After`."""
+    return error.code == "HF_OVERLOADED" or (error.code == "HF_QUOTA_EXCEEDED" and error.retry_after_ms > 0)
+
+
 def final_outcome(kind: str, error: HoldfastError, maybe_applied: bool) -> Outcome:
     """The outcome of a call that ends with `error`, if an earlier attempt has `maybe_applied` it."""
     if kind == "read":

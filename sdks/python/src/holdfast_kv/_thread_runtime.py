@@ -1,8 +1,9 @@
 """Concurrency for the synchronous client. `_asyncio_runtime` has the same interface."""
 
 import inspect
+import math
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, nullcontext
 from typing import Annotated, TypeAlias, TypeVar
 
@@ -12,8 +13,11 @@ from ._retries import now_ms
 T = TypeVar("T")
 
 Returns: TypeAlias = Annotated[T, "synchronous"]
+BulkInput: TypeAlias = Iterable[T]
 Mutex = threading.Lock
 CANCELLATIONS: tuple[type[BaseException], ...] = ()
+# A signal that another thread has received does not end a wait of the main thread, which must handle it.
+_MAIN_WAIT_MS_MAX = 100
 
 
 class Flag:
@@ -24,7 +28,16 @@ class Flag:
         self.is_set = self._event.is_set
 
     def wait(self, timeout_ms: float | None = None) -> bool:
-        return self._event.wait(None if timeout_ms is None else max(0, timeout_ms / 1000))
+        if threading.get_ident() != threading.main_thread().ident:
+            return self._event.wait(None if timeout_ms is None else max(0, timeout_ms / 1000))
+        ends_ms = math.inf if timeout_ms is None else now_ms() + timeout_ms
+        while not self.is_set() and (left_ms := ends_ms - now_ms()) > 0:
+            self._event.wait(min(left_ms, _MAIN_WAIT_MS_MAX) / 1000)
+        return self.is_set()
+
+
+def iterate(source: BulkInput[T]) -> Iterator[T]:
+    return iter(source)
 
 
 def current_loop() -> object:

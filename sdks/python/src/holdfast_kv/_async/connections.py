@@ -9,6 +9,7 @@ import httpx
 from .._asyncio_runtime import CANCELLATIONS, Flag, shielded
 from .._errors import HoldfastError
 from .._pipeline import Pipelines  # async only
+from .flow import AsyncFlowControl
 
 _IDLE_MAX = 64
 # These arise only at known points, where httpx cleans up after itself.
@@ -66,18 +67,18 @@ class AsyncSlots:
 class AsyncConnections:
     """Lends each request an HTTP client of its own, which keeps one connection alive.
 
-    A borrower must hold one of the `slots`, which thereby limit the connections.
+    A borrower must have room in `flow`, or for a long poll or a watch, one of the `slots`. They thereby
+    limit the connections.
 
     An exception from a signal handler, such as `KeyboardInterrupt`, can arise anywhere in an HTTP client,
     and leave its thread lock held. That client is never called again, not even to close it, and no other
     request shares it. This class takes no lock, for the same reason.
     """
 
-    def __init__(self, create: Callable[[], httpx.AsyncClient], size: int) -> None:
+    def __init__(self, create: Callable[[], httpx.AsyncClient], size: int, deadline_ms: int) -> None:
+        self.flow = AsyncFlowControl(size, deadline_ms)
         self.slots = AsyncSlots(size)
         self.pipelines = Pipelines(self.borrow)  # async only
-        # The monotonic time of the last success of a request.
-        self.succeeded_ms = 0.0
         self._create = create
         self._idle: list[httpx.AsyncClient] = []
         self._open: set[httpx.AsyncClient] = set()

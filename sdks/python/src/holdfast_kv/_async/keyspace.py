@@ -6,6 +6,7 @@ from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from typing import Any, Generic, NamedTuple, NoReturn, TypeVar, Unpack, overload
 
 from .. import _shapes as shapes
+from .._asyncio_runtime import BulkInput
 from .._codecs import Codec, encode_json, encode_value, to_codec
 from .._errors import HoldfastError, bad_request
 from .._generated import responses
@@ -13,6 +14,7 @@ from .._options import (
     Bounds,
     ChangeOptions,
     CountOptions,
+    DeleteManyOptions,
     DeleteOptions,
     DeleteRangeOptions,
     IncrementOptions,
@@ -28,6 +30,7 @@ from .._options import (
 from .._protocol import (
     EXACT_VALUES,
     PAGE_ROWS_MAX,
+    Lane,
     Request,
     bounds_query,
     encode_merge_patch,
@@ -44,7 +47,7 @@ from .._protocol import (
     with_read_options,
 )
 from .._results import ConcurrentValues, Counted, Item, Page, Patched, RangeDeletionError, Swapped, Written
-from .batch import AsyncBatch
+from .batch import AsyncBatch, send_many
 from .feeds import AsyncFeeds
 from .pagination import AsyncRows
 from .queue import AsyncQueue
@@ -64,6 +67,18 @@ def _no_value(_: object) -> NoReturn:
 
 
 _KEYS_ONLY: Codec[Any] = Codec("a value", _no_value, _no_value)
+
+
+def _split_many(options: Mapping[str, Any], kind: type) -> tuple[dict[str, Any], dict[str, Any]]:
+    """The options of a bulk call, and those of each of its operations."""
+    each = given(options, kind)
+    return present(deadline_ms=each.pop("deadline_ms", None)), each
+
+
+def _several(method: str, keys: BulkInput[Key]) -> BulkInput[Key]:
+    if isinstance(keys, str | bytes):
+        raise bad_request(f"{method} takes several keys, not one")
+    return keys
 
 
 class AsyncKeyspace(Generic[T]):
@@ -95,10 +110,13 @@ class AsyncKeyspace(Generic[T]):
 
     async def get(self, key: Key, **options: Unpack[ReadOptions]) -> Item[T] | None:
         """Reads a key, linearizably by default. Returns None if it has no value."""
+        return await self._get(key, given(options, ReadOptions))
+
+    async def _get(self, key: Key, options: dict[str, Any], lane: Lane | None = None) -> Item[T] | None:
+        request = key_request("GET", self.name, key, options)
+        request.lane = lane
         try:
-            response = await self._transport.send(
-                key_request("GET", self.name, key, given(options, ReadOptions)), shapes.REVISION
-            )
+            response = await self._transport.send(request, shapes.REVISION)
         except HoldfastError as error:
             if error.code == "HF_KEY_NOT_FOUND":
                 return None
@@ -106,17 +124,14 @@ class AsyncKeyspace(Generic[T]):
         row = response.details | {"content_type": response.headers.get("content-type")}
         return parse_item(to_bytes(key), row, self.codec, response.content)
 
-    async def get_many(self, keys: Iterable[Key], **options: Unpack[ReadOptions]) -> list[Item[T] | None]:
-        """Reads up to 65,536 keys in few requests, and returns their results in order.
+    async def get_many(self, keys: BulkInput[Key], **options: Unpack[ReadOptions]) -> list[Item[T] | None]:
+        """Reads any number of keys in few requests, and returns their results in order.
 
         Each is read separately, so the results are not a snapshot. Raises `BatchError` if a read fails.
         """
-        if isinstance(keys, str | bytes):
-            raise bad_request("get_many takes several keys, not one")
-        batch, deadline_ms = AsyncBatch(self._transport), options.pop("deadline_ms", None)
-        for key in keys:
-            batch.get(self, key, **options)
-        return await batch.send(deadline_ms=deadline_ms)
+        call, each = _split_many(options, ReadOptions)
+        keys = _several("get_many", keys)
+        return await send_many(self._transport, keys, lambda batch, key: batch.get(self, key, **each), call)
 
     async def get_concurrent(self, key: Key, **options: Unpack[ReadOptions]) -> ConcurrentValues[T]:
         """All values of a key, in a leaderless keyspace that keeps concurrent ones.
@@ -146,20 +161,22 @@ class AsyncKeyspace(Generic[T]):
         return await self._put(key, value, given(options, SetOptions))
 
     async def set_many(
-        self, entries: Mapping[K, T] | Iterable[tuple[K, T]], **options: Unpack[SetManyOptions]
+        self, entries: Mapping[K, T] | BulkInput[tuple[K, T]], **options: Unpack[SetManyOptions]
     ) -> list[Written]:
-        """Writes up to 65,536 entries in few requests. Of those with the same key, the last one wins.
+        """Writes any number of entries in few requests. Of those with the same key, the last one wins.
 
         Each is written separately, so this is not a transaction. Raises `BatchError` if a write fails.
+        The entries are read as fast as the cluster takes them, so do not change them during the call.
         """
-        checked = given(options, SetManyOptions)
-        batch, deadline_ms = AsyncBatch(self._transport), checked.pop("deadline_ms", None)
-        pairs: Iterable[Any] = entries.items() if isinstance(entries, Mapping) else entries
-        for pair in pairs:
+        call, each = _split_many(options, SetManyOptions)
+
+        def add(batch: AsyncBatch, pair: Any) -> None:
             if not isinstance(pair, tuple | list) or len(pair) != 2:
                 raise bad_request("each entry of set_many must be a pair of a key and a value")
-            batch.set(self, pair[0], pair[1], **checked)
-        return await batch.send(deadline_ms=deadline_ms)
+            batch.set(self, pair[0], pair[1], **each)
+
+        pairs: BulkInput[Any] = entries.items() if isinstance(entries, Mapping) else entries
+        return await send_many(self._transport, pairs, add, call)
 
     async def compare_and_set(self, key: Key, value: T, **options: Unpack[SwapOptions]) -> Swapped:
         """Writes a value if `if_revision`, `if_absent` or `if_exists` holds. A mismatch is not an error."""
@@ -176,6 +193,17 @@ class AsyncKeyspace(Generic[T]):
         checked = {"return_existed": True} | given(options, DeleteOptions)
         response = await self._transport.send(key_request("DELETE", self.name, key, checked), shapes.REVISION)
         return parse_written(response.details)
+
+    async def delete_many(self, keys: BulkInput[Key], **options: Unpack[DeleteManyOptions]) -> list[Written]:
+        """Deletes any number of keys in few requests, and returns their results in order.
+
+        Each is deleted separately, so this is not a transaction. Raises `BatchError` if a deletion fails.
+        """
+        call, each = _split_many(options, DeleteManyOptions)
+        keys = _several("delete_many", keys)
+        return await send_many(
+            self._transport, keys, lambda batch, key: batch.delete(self, key, **each), call
+        )
 
     async def delete_range(self, *, limit: int | None = None, **options: Unpack[DeleteRangeOptions]) -> int:
         """Deletes the keys within the bounds, or the first `limit` of them, and returns their number.
@@ -245,7 +273,13 @@ class AsyncKeyspace(Generic[T]):
         self, *, limit: int = 100, cursor: str | None = None, **options: Unpack[ScanOptions]
     ) -> Page[T]:
         """Reads up to `limit` rows, at most 1,000. To continue, pass the same options and the cursor."""
-        request = listing_request(self.name, given(options, ScanOptions), limit=limit, cursor=cursor)
+        return await self._page(limit, cursor, given(options, ScanOptions))
+
+    async def _page(
+        self, limit: int, cursor: str | None, options: dict[str, Any], lane: Lane | None = None
+    ) -> Page[T]:
+        request = listing_request(self.name, options, limit=limit, cursor=cursor)
+        request.lane = lane
         page = (await self._transport.send(request, shapes.PAGE)).json
         codec = _KEYS_ONLY if options.get("keys_only") else self.codec
         rows = [parse_item(parse_key(row), row, codec) for row in page["rows"]]

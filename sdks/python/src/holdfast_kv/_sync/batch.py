@@ -4,9 +4,10 @@
 from __future__ import annotations
 
 import secrets
-from collections import Counter, defaultdict
-from collections.abc import Callable, Iterator, Mapping, Sequence
+from collections import Counter, defaultdict, deque
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, Protocol, Self, TypeVar, Unpack
 
 from .. import _shapes as shapes
@@ -41,13 +42,16 @@ from .._protocol import (
     to_bytes,
     with_read_options,
 )
-from .._results import Counted, Patched, Swapped, batch_error
-from .._retries import backoff_ms, final_outcome, now_ms
+from .._results import Counted, Patched, Swapped
+from .._retries import backoff_ms, final_outcome, is_refusal
+from .._thread_runtime import BulkInput
+from .._window import KEY_COST
+from .bulk import UNSENT, BulkCall, Entry
+from .flow import Ticket
 from .transport import Transport
 
 T = TypeVar("T")
 
-_OPERATIONS_MAX = 65_536
 _REQUEST_OPERATIONS_MAX = 1000
 # Below the 1 MB that proxies accept by default.
 _REQUEST_BYTES_MAX = 768 * 1024
@@ -70,22 +74,19 @@ class KeyspaceLike(Protocol[T]):
     codec: Codec[T]
 
 
-@dataclass
-class _Entry:
+@dataclass(kw_only=True)
+class _Operation(Entry):
     name: tuple[str, bytes]
-    text: bytes
-    is_write: bool
     # The options that a request takes once for all its operations.
     shared: dict[str, Any]
     parse: Callable[[dict[str, Any]], Any]
     # The error that is a result of this operation, and its conversion.
     expected: tuple[str, Callable[[HoldfastError], Any]] | None = None
     maybe_applied: bool = False
-    result: Any = None
 
 
 class Batch(Builder):
-    """Up to 65,536 operations that are sent in few requests. This is not a transaction.
+    """Operations that are sent in few requests. This is not a transaction.
 
     Each operation takes the options of the `Keyspace` method of its name, and has the same result. Those on
     one key run in the order in which they were added, and all others in any order.
@@ -93,7 +94,7 @@ class Batch(Builder):
 
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
-        self._entries: list[_Entry] = []
+        self._entries: list[_Operation] = []
 
     def __len__(self) -> int:
         return len(self._entries)
@@ -101,7 +102,13 @@ class Batch(Builder):
     def get(self, keyspace: KeyspaceLike[Any], key: Key, **options: Unpack[ReadOptions]) -> Self:
         checked, name, codec = given(options, ReadOptions), to_bytes(key), keyspace.codec
         text = encode_json(step("get", keyspace.name, key))
-        entry = _Entry((keyspace.name, name), text, False, checked, lambda row: parse_item(name, row, codec))
+        entry = _Operation(
+            text,
+            False,
+            name=(keyspace.name, name),
+            shared=checked,
+            parse=lambda row: parse_item(name, row, codec),
+        )
         entry.expected = ("HF_KEY_NOT_FOUND", lambda _: None)
         return self._add(keyspace, entry)
 
@@ -149,79 +156,14 @@ class Batch(Builder):
         return self._patch("patch", keyspace, key, encode_json(operations), given(options, PatchOptions))
 
     def send(self, **options: Unpack[CallOptions]) -> list[Any]:
-        """Returns the result of each operation, in order. The deadline applies to each request.
+        """Returns the result of each operation, in order. A `deadline_ms` applies to the whole call.
 
         Raises `BatchError` if any has failed. The others are not undone. A batch can be sent once.
         """
         checked = given(options, CallOptions)
         self._check_open()
         self._is_sent = True
-        uncertain: set[tuple[str, bytes]] = set()
-        outage: HoldfastError | None = None
-        for entries in _divide(self._entries):
-            due = []
-            for entry in entries:
-                if outage is not None:
-                    entry.result = HoldfastError(outage.code, f"not sent after: {outage.detail}")
-                elif entry.is_write and entry.name in uncertain:
-                    # The earlier write could still arrive, and overtake this one.
-                    entry.result = HoldfastError("HF_CANCELLED", "an earlier write of the key is uncertain")
-                else:
-                    due.append(entry)
-            if due:
-                outage = self._send(due, checked)
-            uncertain |= {
-                entry.name
-                for entry in due
-                if isinstance(entry.result, HoldfastError) and entry.result.outcome == "unknown"
-            }
-        results = [entry.result for entry in self._entries]
-        if any(isinstance(result, HoldfastError) for result in results):
-            raise batch_error(results, [entry.is_write for entry in self._entries])
-        return results
-
-    def _send(self, entries: list[_Entry], options: dict[str, Any]) -> HoldfastError | None:
-        """Gives each entry its result. Returns the error of a request that was retried in vain."""
-        first = entries[0]
-        deadline_ms = options.get("deadline_ms", self._transport.deadline_ms)
-        # Each write has its own idempotency key, so it can be repeated in any other request.
-        request = Request("POST", "/v1/batch", "repeatable" if first.is_write else "read")
-        request.options = first.shared | options
-        request.headers["content-type"] = "application/json"
-        request.sends_repeated_since = request.has_write_window = first.is_write
-        if first.is_write and not first.shared["has_own_key"]:
-            request.headers["holdfast-idempotency-window"] = idempotency_window(deadline_ms)
-        with_read_options(request)
-        ends_ms, failures = None, 0
-        while True:
-            request.body = b'{"details":true,"operations":[%b]}' % b",".join(each.text for each in entries)
-            try:
-                response = self._transport.send(request, {"results": (shapes.OUTCOME,) * len(entries)})
-            except HoldfastError as error:
-                if len(entries) > 1 and error.code in _OF_THE_REQUEST and error.outcome == "not_applied":
-                    for half in (entries[: len(entries) // 2], entries[len(entries) // 2 :]):
-                        self._send(half, options)
-                    return None
-                for entry in entries:
-                    entry.result = error
-                return error if error.retryable else None
-            ends_ms = ends_ms or response.began_ms + 0.9 * deadline_ms
-            left, delay_ms = [], backoff_ms(failures)
-            for entry, row in zip(entries, response.json["results"], strict=True):
-                entry.maybe_applied |= response.has_copy
-                if (failure := _settle(entry, row)) is None:
-                    continue
-                if failure.code == "HF_BATCH_TOO_LARGE" and not entry.is_write and entry is not entries[0]:
-                    # The response had no room for the value. Each one has room for its first.
-                    left.append(entry)
-                elif failure.retryable and now_ms() + delay_ms + failure.retry_after_ms < ends_ms:
-                    self._transport.note_failure(request, failure)
-                    delay_ms = max(delay_ms, failure.retry_after_ms)
-                    left.append(entry)
-            if not left:
-                return None
-            entries, failures = left, failures + 1
-            self._transport.closed.wait(delay_ms)
+        return _Sender(self._transport, checked).send(self._entries, lambda entry: entry)
 
     def _patch(
         self, op: str, keyspace: KeyspaceLike[Any], key: Key, patch: bytes, options: dict[str, Any]
@@ -256,11 +198,10 @@ class Batch(Builder):
             **{name: options.get(name) for name in ("consistency", "min_revision", "deadline_ms")}
         )
         shared["has_own_key"] = "idempotency_key" in options
-        return self._add(
-            keyspace, _Entry((keyspace.name, to_bytes(key)), encode_json(members), True, shared, parse)
-        )
+        name = (keyspace.name, to_bytes(key))
+        return self._add(keyspace, _Operation(encode_json(members), name=name, shared=shared, parse=parse))
 
-    def _add(self, keyspace: KeyspaceLike[Any], entry: _Entry) -> Self:
+    def _add(self, keyspace: KeyspaceLike[Any], entry: _Operation) -> Self:
         self._check_open()
         if keyspace._transport is not self._transport:
             raise bad_request("the keyspace belongs to another client")
@@ -268,8 +209,6 @@ class Batch(Builder):
             raise bad_request("the deadline of a batch is an option of send")
         if not entry.name[1]:
             raise HoldfastError("HF_KEY_INVALID", "the key is empty")
-        if len(self._entries) == _OPERATIONS_MAX:
-            raise HoldfastError("HF_BATCH_TOO_LARGE", f"a batch has at most {_OPERATIONS_MAX:,} operations")
         self._entries.append(entry)
         return self
 
@@ -278,7 +217,127 @@ class Batch(Builder):
             raise bad_request("a batch is sent once")
 
 
-def _settle(entry: _Entry, row: dict[str, Any]) -> HoldfastError | None:
+def send_many(
+    transport: Transport,
+    source: BulkInput[T],
+    add: Callable[[Batch, T], object],
+    options: dict[str, Any],
+) -> list[Any]:
+    """Sends one operation for each item of the source, which `add` adds to a batch when its turn has come."""
+    batch = Batch(transport)
+
+    def encode(item: T) -> _Operation:
+        add(batch, item)
+        return batch._entries.pop()
+
+    return _Sender(transport, options).send(source, encode)
+
+
+class _Sender:
+    """Sends the operations of one call, in requests whose size follows the window."""
+
+    def __init__(self, transport: Transport, options: dict[str, Any]) -> None:
+        self._transport = transport
+        self._call: BulkCall[_Operation] = BulkCall(options, transport.deadline_ms)
+        # The keys with a write whose outcome is unknown.
+        self._uncertain: set[tuple[str, bytes]] = set()
+
+    def send(self, source: BulkInput[T], encode: Callable[[T], _Operation]) -> list[Any]:
+        return self._call.run(source, encode, self._limits, self._send_group)
+
+    def _limits(self) -> Callable[[int, int], bool]:
+        cost = self._transport.flow.group_cost()
+        return lambda count, size: (
+            count <= _REQUEST_OPERATIONS_MAX and size <= min(_REQUEST_BYTES_MAX, cost - count * KEY_COST)
+        )
+
+    def _send_group(self, group: list[_Operation]) -> None:
+        requests = deque(_divide(group))
+        while requests:
+            due = []
+            for entry in requests.popleft():
+                if entry.is_write and entry.name in self._uncertain:
+                    # The earlier write could still arrive, and overtake this one.
+                    entry.result = HoldfastError("HF_CANCELLED", "an earlier write of the key is uncertain")
+                else:
+                    due.append(entry)
+            for again in reversed(self._send_request(due)) if due else ():
+                requests.appendleft(again)
+                for entry in again:
+                    entry.result = UNSENT
+            self._uncertain |= {
+                entry.name
+                for entry in due
+                if isinstance(entry.result, HoldfastError) and entry.result.outcome == "unknown"
+            }
+
+    def _send_request(self, entries: list[_Operation]) -> list[list[_Operation]]:
+        """Gives each entry a result, and returns the requests that some of them still need.
+
+        Raises an error that the rest of the call would meet too, or that has outlasted its retries.
+        """
+        first = entries[0]
+        # Each write has its own idempotency key, so it can be repeated in any other request.
+        request = Request("POST", "/v1/batch", "repeatable" if first.is_write else "read", first.shared)
+        request.headers["content-type"] = "application/json"
+        request.sends_repeated_since = request.has_write_window = first.is_write
+        request.body, request.keys = _encode(entries), len(entries)
+        ticket = self._transport.create_ticket(self._call.prepare(with_read_options(request)))
+        if first.is_write and not first.shared["has_own_key"]:
+            request.headers["holdfast-idempotency-window"] = idempotency_window(ticket.deadline_ms)
+        left, displaced = list(entries), list[_Operation]()
+        try:
+            failure = self._transport.flow.run(ticket, partial(self._repeat, ticket, left, displaced))
+        except HoldfastError as error:
+            for entry in left:
+                entry.result = error
+            if error.code not in _OF_THE_REQUEST:
+                raise
+            if len(left) > 1 and error.outcome == "not_applied":
+                return [left[: len(left) // 2], left[len(left) // 2 :], displaced]
+            return [displaced]
+        if failure is not None:
+            raise failure
+        return [displaced]
+
+    def _repeat(
+        self, ticket: Ticket, left: list[_Operation], displaced: list[_Operation]
+    ) -> HoldfastError | None:
+        """Removes from `left` the entries that need no further attempt. Returns the error of the others."""
+        transport, request, attempts = self._transport, ticket.request, 0
+        while True:
+            response = transport.repeat(ticket, {"results": (shapes.OUTCOME,) * len(left)})
+            again, failures = [], []
+            for entry, row in zip(left, response.json["results"], strict=True):
+                entry.maybe_applied |= response.has_copy
+                if (failure := _settle(entry, row)) is None:
+                    continue
+                if failure.code == "HF_BATCH_TOO_LARGE" and not entry.is_write and entry is not left[0]:
+                    # The response had no room for the value. Each one has room for its first.
+                    displaced.append(entry)
+                elif failure.retryable:
+                    transport.note_failure(request, failure)
+                    again.append(entry)
+                    failures.append(failure)
+            worst = max(failures, key=lambda each: (is_refusal(each), each.retry_after_ms), default=None)
+            transport.flow.observe(ticket, worst)
+            if worst is None:
+                return None
+            if len(again) < len(left):
+                transport.flow.observe(ticket, None)
+            left[:] = again
+            delay_ms = worst.retry_after_ms + backoff_ms(attempts)
+            if not transport.flow.allows_retry(ticket, worst, delay_ms):
+                return worst
+            request.body, attempts = _encode(left), attempts + 1
+            transport.closed.wait(delay_ms)
+
+
+def _encode(entries: list[_Operation]) -> bytes:
+    return b'{"details":true,"operations":[%b]}' % b",".join(entry.text for entry in entries)
+
+
+def _settle(entry: _Operation, row: dict[str, Any]) -> HoldfastError | None:
     """Stores the result of one attempt, and returns it if it is an error."""
     if "problem" in row:
         error = parse_problem(row["problem"], 1000 * row.get("retry_after", 0))
@@ -299,23 +358,12 @@ def _settle(entry: _Entry, row: dict[str, Any]) -> HoldfastError | None:
     return error
 
 
-def _divide(entries: list[_Entry]) -> Iterator[list[_Entry]]:
+def _divide(entries: list[_Operation]) -> list[list[_Operation]]:
     """The requests, in order. None has a written key twice, so a retry cannot reorder its operations."""
     written = {entry.name for entry in entries if entry.is_write}
     seen: Counter[tuple[str, bytes]] = Counter()
-    groups: dict[tuple[int, str], list[_Entry]] = defaultdict(list)
+    groups: dict[tuple[int, str], list[_Operation]] = defaultdict(list)
     for entry in entries:
         groups[seen[entry.name], repr(entry.shared)].append(entry)
         seen[entry.name] += entry.name in written
-    for group in sorted(groups, key=lambda group: group[0]):
-        request: list[_Entry] = []
-        size = 0
-        for entry in groups[group]:
-            if request and (
-                len(request) == _REQUEST_OPERATIONS_MAX or size + len(entry.text) > _REQUEST_BYTES_MAX
-            ):
-                yield request
-                request, size = [], 0
-            request.append(entry)
-            size += len(entry.text) + 1
-        yield request
+    return [groups[group] for group in sorted(groups, key=lambda group: group[0])]

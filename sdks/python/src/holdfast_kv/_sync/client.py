@@ -13,7 +13,7 @@ from .._errors import HoldfastError, bad_request
 from .._generated import responses
 from .._generated.results import OperationRecord
 from .._options import CallOptions, CommitOptions, LockOptions, QueryOptions, RateOptions, given, split
-from .._protocol import Request, positive, present, resource_path, segment
+from .._protocol import Request, present, resource_path, segment
 from .._results import Changes, RateLimitResult, from_json
 from .._thread_runtime import Returns
 from .access import Access
@@ -34,9 +34,6 @@ from .webhooks import Webhooks
 
 T = TypeVar("T")
 
-# The attempts of a transaction together get this many deadlines of the client.
-_TRANSACTION_DEADLINES = 6
-
 
 class Client:
     """A client of the gateways of one cluster. Share it within a process, and close it at the end.
@@ -51,10 +48,10 @@ class Client:
             for every request, so it must return at once and must not be `async`.
         ca: A PEM file with the authorities to trust, in place of those of the system.
         tls: A context of your own in place of `ca`, for example with a client certificate.
-        deadline_ms: The default limit for a request and its retries. While other requests succeed, it does
-            not include the wait for a connection, whereas the `deadline_ms` of a call does.
-        max_connections: The number of concurrent calls; further ones wait in order. Renewals, releases,
-            acknowledgements, long polls and watches have connections of their own.
+        deadline_ms: The default limit for a request and its retries, from when it is sent. Before that, a
+            call waits for as long as others are answered. The `deadline_ms` of a call counts from the call.
+        max_connections: The number of concurrent calls, or fewer if they are large; further ones wait. Locks,
+            leases, receives, acknowledgements, watches and administration have connections of their own.
         max_long_polls: The number of connections that wait for a lock, a leader or a message. Further waits
             ask every few seconds. It is also the number of open watches. Defaults to a quarter of the file
             descriptors of the process, and at most 4,096.
@@ -153,12 +150,10 @@ class Client:
 
         The function runs again if others change what it has read, so it must have no other effects. If
         it raises an exception, nothing is written, and the exception is passed on once the reads have been
-        validated. No run begins after `deadline_ms`, by default six deadlines of the client; the call then
-        raises `HF_CONFLICT`.
+        validated. No run begins after `deadline_ms`, by default six deadlines of the client from the first
+        request; the call then raises `HF_CONFLICT`.
         """
-        if deadline_ms is None:
-            deadline_ms = _TRANSACTION_DEADLINES * self._transport.deadline_ms
-        return run_transaction(self._transport, function, positive("deadline_ms", deadline_ms))
+        return run_transaction(self._transport, function, deadline_ms)
 
     @overload
     def query(

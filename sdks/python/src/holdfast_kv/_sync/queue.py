@@ -4,14 +4,15 @@
 from __future__ import annotations
 
 import inspect
+import itertools
 import sys
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from functools import cached_property, partial
 from types import EllipsisType
 from typing import Any, Generic, Self, TypeVar, Unpack
 
 from .. import _shapes as shapes
-from .._codecs import from_model, to_model
+from .._codecs import encode_json, from_model, to_model
 from .._errors import HoldfastError, bad_request
 from .._generated import responses
 from .._generated.options import MessageOptions
@@ -19,9 +20,10 @@ from .._generated.results import Enqueued, QueueStats, Replaced
 from .._options import CallOptions, EnqueueOptions, MessageState, NewMessage, ReplaceOptions, given
 from .._process import current_process
 from .._protocol import Request, Response, positive, present, resource_path
-from .._results import StoredMessage, from_json
+from .._results import BatchError, StoredMessage, from_json
 from .._retries import backoff_ms, now_ms
-from .._thread_runtime import Flag, Returns, checked, outside_cancel_scopes, spawn
+from .._thread_runtime import BulkInput, Flag, Returns, checked, outside_cancel_scopes, spawn
+from .bulk import BulkCall, Entry
 from .connections import Slots
 from .pagination import Rows
 from .polls import Polls
@@ -31,6 +33,7 @@ from .transport import Transport, logger
 T = TypeVar("T")
 
 _MESSAGES_MAX = 100
+_BATCH_BYTES_MAX = 256 * 1024
 # A worker receives ahead while its handlers take less than this on average.
 _QUICK_HANDLER_MS = 100
 # Messages that were received ahead then go back to their queue, so that another worker can take them.
@@ -53,23 +56,61 @@ class Queue(Generic[T]):
 
     def enqueue(self, body: T, **options: Unpack[EnqueueOptions]) -> Enqueued:
         """Adds a message, whose body has at most 256 KiB."""
-        return (self.enqueue_many([body], **options))[0]
+        checked = given(options, EnqueueOptions)
+        return (self._enqueue(self._enqueue_request([self._encode(checked, body)], checked)))[0]
 
     def enqueue_many(
-        self, messages: Iterable[T | NewMessage[T]], **options: Unpack[EnqueueOptions]
+        self, messages: BulkInput[T | NewMessage[T]], **options: Unpack[EnqueueOptions]
     ) -> list[Enqueued]:
-        """Adds up to 100 messages atomically. Each is a body, or a `NewMessage` with options of its own."""
+        """Adds any number of messages in order. Each is a body, or a `NewMessage` with options of its own.
+
+        They are divided into atomic batches of up to 100 messages and 256 KiB, and the call stops at the
+        first that fails. If there are several, it raises `BatchError`. With an `idempotency_key`, repeating
+        the call with the same messages adds only the missing batches.
+        """
         checked = given(options, EnqueueOptions)
-        shared = {name: value for name, value in checked.items() if name in MessageOptions.__annotations__}
-        wrapped = [each if isinstance(each, NewMessage) else NewMessage(each) for each in messages]
-        members = [shared | each.options | {"body": from_model(self._model, each.body)} for each in wrapped]
-        if not members:
-            return []
-        request = Request("POST", f"{self._path}:enqueue", "recorded", checked, body={"messages": members})
+        call: BulkCall[Entry] = BulkCall(checked, self._transport.deadline_ms)
+        indexes = itertools.count()
+
+        def send(batch: list[Entry]) -> None:
+            request = self._enqueue_request(batch, checked)
+            if (index := next(indexes)) and "idempotency_key" in checked:
+                request.options = checked | {"idempotency_key": f"{checked['idempotency_key']}#{index}"}
+            try:
+                for entry, enqueued in zip(batch, self._enqueue(call.prepare(request)), strict=True):
+                    entry.result = enqueued
+            except HoldfastError as error:
+                for entry in batch:
+                    entry.result = error
+                raise
+
+        # The limits are fixed, so that a repeated call has the same batches.
+        def fits(count: int, size: int) -> bool:
+            return count <= _MESSAGES_MAX and size <= _BATCH_BYTES_MAX
+
+        try:
+            return call.run(messages, partial(self._encode, checked), lambda: fits, send)
+        except BatchError as error:
+            first, last = error.results[0], error.results[-1]
+            if first is not last:
+                raise
+        raise first
+
+    def _encode(self, options: dict[str, Any], message: T | NewMessage[T]) -> Entry:
+        own = message if isinstance(message, NewMessage) else NewMessage(message)
+        shared = {name: value for name, value in options.items() if name in MessageOptions.__annotations__}
+        return Entry(encode_json(shared | own.options | {"body": from_model(self._model, own.body)}))
+
+    def _enqueue_request(self, batch: list[Entry], options: dict[str, Any]) -> Request:
+        request = Request("POST", f"{self._path}:enqueue", "recorded", options, keys=len(batch))
+        request.headers["content-type"] = "application/json"
+        request.body = b'{"messages":[%b]}' % b",".join(entry.text for entry in batch)
         request.sends_repeated_since = True
-        response = self._transport.send(
-            request, {"messages": (responses.ENQUEUE_MESSAGES["messages"][0],) * len(members)}
-        )
+        return request
+
+    def _enqueue(self, request: Request) -> list[Enqueued]:
+        shape = {"messages": (responses.ENQUEUE_MESSAGES["messages"][0],) * request.keys}
+        response = self._transport.send(request, shape)
         return [from_json(Enqueued, each) for each in response.json["messages"]]
 
     def replace(self, body: T, **options: Unpack[ReplaceOptions]) -> Replaced:

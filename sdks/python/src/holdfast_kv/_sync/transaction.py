@@ -28,7 +28,9 @@ from .._process import current_process
 from .._protocol import (
     EXACT_VALUES,
     PAGE_ROWS_MAX,
+    Lane,
     Request,
+    Response,
     encode_key,
     encode_merge_patch,
     expiry_members,
@@ -62,6 +64,8 @@ _Read = _Name | str
 # After these errors, nothing was applied, and the function can run again on a newer state.
 _CONFLICTS = ("HF_CONFLICT", "HF_COMPACTED")
 _BACKOFF_MS_MAX = 2000
+# The attempts of a transaction together get this many deadlines of the client.
+_DEADLINES_DEFAULT = 6
 _KEY_BYTES_MAX = 4096
 _OVERLAP = "a get, set or delete overlaps with a statement of its transaction: let one end before the other"
 
@@ -188,6 +192,9 @@ class Atomic(AtomicSteps, Builder):
 
     def commit(self, **options: Unpack[CommitOptions]) -> Committed:
         """Sends the transaction. A failed check is not an error: the result is then false."""
+        return self._commit(given(options, CommitOptions))
+
+    def _commit(self, options: dict[str, Any], lane: Lane | None = None) -> Committed:
         self._is_sent = True
         # With an `else` branch, a failed check is a result that names the check.
         body = {"then": self._steps, "else": self._otherwise._steps, **self._parts}
@@ -195,10 +202,12 @@ class Atomic(AtomicSteps, Builder):
             "POST",
             "/v1/transactions",
             "recorded",
-            given(options, CommitOptions),
+            options,
             headers=dict(EXACT_VALUES),
             body=body,
             sends_repeated_since=True,
+            lane=lane,
+            keys=len(self._steps) + sum(map(len, self._parts.values())),
         )
         response = self._transport.send(request, shapes.COMMITTED)
         result = response.json
@@ -223,8 +232,17 @@ class Transaction:
     Reads see one state of all keyspaces, and the earlier writes of this run. Writes are sent at its end.
     """
 
-    def __init__(self, transport: Transport, revision: int | None, current_keys: AbstractSet[_Read]) -> None:
+    def __init__(
+        self,
+        transport: Transport,
+        revision: int | None,
+        current_keys: AbstractSet[_Read],
+        is_first: bool,
+    ) -> None:
         self._transport = transport
+        self._lane: Lane = "starts" if is_first else "begun"
+        # When the run has begun, without the wait of its first request behind other calls.
+        self._began_ms = now_ms()
         self._revision = revision
         self._snapshot_mutex = Mutex()
         # The keys for which the snapshot is known to include every acknowledged write.
@@ -258,7 +276,7 @@ class Transaction:
         begun = self._begun_exclusive
         try:
             self._take_snapshot(keyspace.name, {"prefix": key}, {name})
-            item = keyspace.get(key, revision=self._revision)
+            item = keyspace._get(key, {"revision": self._revision}, "begun")
         except HoldfastError as error:
             self._failure = self._failure or error
             raise
@@ -292,11 +310,10 @@ class Transaction:
             size = min(page_size, left or page_size)
             try:
                 self._take_snapshot(keyspace.name, {"start": start, "end": end}, set())
-                page = keyspace.page(limit=size, start=start, end=end, revision=self._revision)
+                options = {"start": start, "end": end, "revision": self._revision}
+                page = keyspace._page(size, None, options, "begun")
                 while not page.rows and page.cursor is not None:
-                    page = keyspace.page(
-                        limit=size, start=start, end=end, revision=self._revision, cursor=page.cursor
-                    )
+                    page = keyspace._page(size, page.cursor, options, "begun")
             except HoldfastError as error:
                 self._failure = self._failure or error
                 raise
@@ -321,8 +338,15 @@ class Transaction:
     def _take_snapshot(self, keyspace: str, bounds: dict[str, Any], covered: AbstractSet[_Read]) -> None:
         with self._snapshot_mutex:
             if self._revision is None:
-                response = self._transport.send(snapshot_request(keyspace, bounds), shapes.REVISION)
+                response = self._send(snapshot_request(keyspace, bounds), shapes.REVISION)
                 self._revision, self._current_keys = response.json["revision"], covered
+
+    def _send(self, request: Request, shape: shapes.Shape) -> Response:
+        request.lane = self._lane
+        response = self._transport.send(request, shape)
+        if self._lane == "starts":
+            self._lane, self._began_ms = "begun", response.began_ms
+        return response
 
     @overload
     def query(
@@ -471,7 +495,7 @@ class Transaction:
             with self._snapshot_mutex:
                 request = Request("POST", "/v1/query", "read", {}, body=body, keeps_digits=keeps_digits)
                 request.query |= present(revision=self._revision)
-                page: dict[str, Any] = (self._transport.send(request, shapes.TRANSACTION_RESULT)).json
+                page: dict[str, Any] = (self._send(request, shapes.TRANSACTION_RESULT)).json
                 self._revision = self._revision or page["revision"] or None
             check_numbers(page["rows"])
         except HoldfastError as error:
@@ -518,7 +542,7 @@ class Transaction:
         # No write follows a deferred step of its key, so the writes come first. Nobody reads the results.
         self._atomic._steps[:0] = self._writes.values()
         self._atomic._parsers.clear()
-        return self._atomic.commit()
+        return self._atomic._commit({}, self._lane)
 
 
 def _prefix_end(prefix: bytes) -> bytes:
@@ -561,17 +585,16 @@ class _TransactionQuery(Query[Any]):
 
 
 def run_transaction(
-    transport: Transport, function: Callable[[Transaction], Returns[R]], deadline_ms: int
+    transport: Transport, function: Callable[[Transaction], Returns[R]], deadline_ms: int | None
 ) -> R:
-    ends_ms = now_ms() + deadline_ms
+    ends_ms = None if deadline_ms is None else now_ms() + positive("deadline_ms", deadline_ms)
     # A read-only run has been checked at this revision, which was the present for the keys that it read.
     # The next run can read them there without a check, however often they change.
     checked_revision: int | None = None
     checked_keys: AbstractSet[_Read] = set()
     attempts = 0
     while True:
-        began_ms = now_ms()
-        tx = Transaction(transport, checked_revision, checked_keys)
+        tx = Transaction(transport, checked_revision, checked_keys, not attempts)
         cause = None
         raised: Exception | None = None
         try:
@@ -602,7 +625,8 @@ def run_transaction(
                 raise
             cause, checked_revision, checked_keys = error, None, set()
         # Transactions that have failed together must not retry together.
-        delay_ms = backoff_ms(attempts, now_ms() - began_ms, _BACKOFF_MS_MAX)
+        delay_ms = backoff_ms(attempts, now_ms() - tx._began_ms, _BACKOFF_MS_MAX)
+        ends_ms = ends_ms or tx._began_ms + _DEADLINES_DEFAULT * transport.deadline_ms
         attempts += 1
         if now_ms() + delay_ms >= ends_ms:
             detail = f"{attempts} attempts conflicted with other writes; nothing was applied"

@@ -32,6 +32,7 @@ from .._retries import REVISIONS_PER_MS, WriteWindows, backoff_ms, final_outcome
 from .._shapes import Shape, has_shape
 from .._thread_runtime import Flag, Returns, Unfinished, current_loop, has_ended, shielded, spawn
 from .connections import Connections, Slots
+from .flow import FlowControl, Ticket
 
 T = TypeVar("T")
 
@@ -46,6 +47,10 @@ _CLOSING_MS_MAX = 5000
 # A gateway sends something on a watch every three seconds.
 _STREAM_SILENCE_S = 7
 _UNUSABLE_STATUSES = (502, 503, 504)
+# The requests that take room in the window.
+_ORDINARY_ROUTE = re.compile(
+    r"/v1/(batch|transactions|query|operations/.+|keyspaces/[^/]+/(keys|queues|rate-limits)(/.+)?(?<!:receive))"
+)
 
 
 def parse_gateways(urls: str | Sequence[str]) -> list[str]:
@@ -77,13 +82,13 @@ class _Session:
     On a socket that two processes share, one would read the response for the other.
     """
 
-    def __init__(self, create: Callable[[], httpx.Client], sizes: dict[Pool, int]) -> None:
+    def __init__(self, create: Callable[[], httpx.Client], sizes: dict[Pool, int], deadline_ms: int) -> None:
         self.loop = current_loop()
         self.closed = Flag()
         self.unfinished = Unfinished()
         self.withdrawals: set[Callable[[], Returns[None]]] = set()
         # No kind of request can take the connections of another, so a burst of calls delays no renewal.
-        self.pools = {name: Connections(create, size) for name, size in sizes.items()}
+        self.pools = {name: Connections(create, size, deadline_ms) for name, size in sizes.items()}
 
 
 class Transport:
@@ -116,13 +121,14 @@ class Transport:
         self._polls_max = positive("max_long_polls", max_long_polls)
         sizes: dict[Pool, int] = {
             "calls": positive("max_connections", max_connections),
+            "control": max_connections,
             "renewals": _UPKEEP_CONNECTIONS,
             "releases": _UPKEEP_CONNECTIONS,
             "settlements": _UPKEEP_CONNECTIONS,
             "polls": max_long_polls,
             "watches": max_long_polls,
         }
-        self._sessions = PerProcess(partial(_Session, create, sizes))
+        self._sessions = PerProcess(partial(_Session, create, sizes, deadline_ms))
 
     @property
     def _session(self) -> _Session:
@@ -143,6 +149,11 @@ class Transport:
 
     def slots(self, pool: Pool) -> Slots:
         return self._session.pools[pool].slots
+
+    @property
+    def flow(self) -> FlowControl:
+        """The flow control of ordinary calls."""
+        return self._session.pools["calls"].flow
 
     def close(self) -> None:
         shielded(partial(self._close, self._session))
@@ -207,52 +218,49 @@ class Transport:
         return self._session.unfinished.detach(run, give_back)
 
     def send(self, request: Request, shape: Shape) -> Response:
-        """Repeats the request while that is safe and its deadline allows it.
+        """Waits for room, and repeats the request while that is safe and its deadline allows it.
 
         A response that does not have the `shape` raises `HF_PROTOCOL`.
         """
+        ticket = self.create_ticket(request)
+        flow = self._session.pools[request.pool].flow
+
+        def send() -> Response:
+            response = self.repeat(ticket, shape)
+            flow.observe(ticket, None)
+            return response
+
+        return send() if request.wait_ms else flow.run(ticket, send)
+
+    def create_ticket(self, request: Request) -> Ticket:
         deadline_ms = positive("deadline_ms", request.options.get("deadline_ms", self.deadline_ms))
         if request.wait_ms:
-            return self._repeat(request, shape, self._session.pools["polls"], deadline_ms, now_ms())
-        pool, called_ms = self._session.pools[request.pool], now_ms()
+            request.pool = "polls"
+        elif request.pool == "calls" and not _ORDINARY_ROUTE.fullmatch(request.path):
+            request.pool = "control"
+        elif isinstance(request.body, dict):
+            request.body = encode_json(request.body)
+            request.headers["content-type"] = "application/json"
+        return Ticket(request, deadline_ms)
 
-        def starts_ms() -> float:
-            # The default deadline is for a cluster that does not answer, not for the caller's own backlog.
-            return called_ms if "deadline_ms" in request.options else max(called_ms, pool.succeeded_ms)
-
-        if not pool.slots.acquire(lambda: starts_ms() + 0.9 * deadline_ms - now_ms()):
-            error = HoldfastError(
-                "HF_DEADLINE_EXCEEDED", "no connection has become free in time", retryable=True
-            )
-            error.outcome = final_outcome(request.kind, error, request.maybe_applied)
-            raise error
-        try:
-            return self._repeat(request, shape, pool, deadline_ms, starts_ms())
-        finally:
-            pool.slots.release()
-
-    def _repeat(
-        self, request: Request, shape: Shape, pool: Connections, deadline_ms: int, starts_ms: float
-    ) -> Response:
+    def repeat(self, ticket: Ticket, shape: Shape) -> Response:
+        """The attempts of a request that has room. Its caller tells the flow control about a success."""
+        request, deadline_ms = ticket.request, ticket.deadline_ms
+        pool = self._session.pools[request.pool]
         headers = request.headers | _idempotency_headers(request, deadline_ms)
         if request.since_revision is None:
             request.since_revision = max(0, self._revision - _CLOCKS_APART_REVISIONS)
-        began_ms, ends_ms = now_ms(), starts_ms + request.wait_ms + request.steps * deadline_ms
         has_copy = False
         failures = 0
         while True:
             try:
-                response = self._attempt(request, shape, pool, headers, deadline_ms, ends_ms)
-                pool.succeeded_ms = now_ms()
-                return replace(response, has_copy=has_copy, began_ms=began_ms)
+                response = self._attempt(request, shape, pool, headers, deadline_ms, ticket.ends_ms)
+                return replace(response, has_copy=has_copy, began_ms=ticket.sent_ms)
             except HoldfastError as error:
-                if not error.retryable:
-                    # Such as a key without a value: the cluster is answering.
-                    pool.succeeded_ms = now_ms()
+                pool.flow.observe(ticket, error)
                 is_expired = error.code == "HF_WRITE_EXPIRED"
                 delay_ms = 0 if is_expired and not failures else error.retry_after_ms + backoff_ms(failures)
-                # The last tenth is too short for an attempt, whose timeout would make the outcome unknown.
-                if not may_retry(request, error) or now_ms() + delay_ms >= ends_ms - deadline_ms / 10:
+                if not may_retry(request, error) or not pool.flow.allows_retry(ticket, error, delay_ms):
                     error.outcome = final_outcome(request.kind, error, request.maybe_applied)
                     raise
                 has_copy |= error.outcome != "not_applied"

@@ -977,15 +977,34 @@ async def test_a_wait_for_an_index_does_not_take_a_successor_for_it() -> None:
                 await db.indexes.wait_until_ready("k", "i")
 
 
-async def test_an_undercounted_statement_that_fails_has_an_unknown_outcome() -> None:
-    counts = '"changed": 0, "failed": 1, "unknown": 0, "atomic": false, "failures": [{"key": "k"}]'
-    for undercounted, outcome in (("false", "not_applied"), ("true", "unknown")):
-        page = f'{{"revision": 1, "rows": [], "changes": {{{counts}, "undercounted": {undercounted}}}}}'
-        with impostor(page) as url:
-            async with connect(url) as db:
-                with pytest.raises(StatementError) as caught:
-                    await db.execute("DELETE FROM k WHERE TRUE")
-                assert caught.value.outcome == outcome
+async def test_a_large_change_says_how_far_it_has_come(db: AsyncClient, keys: Keys) -> None:
+    await keys.set_many({f"{i:03}": {"n": "text" if i == 505 else 0} for i in range(510)})
+    with pytest.raises(StatementError, match="500 rows changed up to the key '499'") as caught:
+        await db.execute(f"UPDATE {keys.name} SET n = n + 1 WHERE TRUE")
+    changes = caught.value.changes
+    assert (caught.value.outcome, changes.through, changes.failures[0].key) == ("unknown", "499", "505")
+    assert await db.query(f"SELECT COUNT(*) AS n FROM {keys.name} WHERE n = 1").first() == {"n": 500}
+
+
+async def test_a_large_change_continues_after_a_deadline_without_responses(keys: Keys) -> None:
+    await keys.set_many({f"{i:04}": {"n": 0} for i in range(1010)})
+    proxy = Proxy(GATEWAY)
+    deadlines: list[int] = []
+
+    def observe(request: bytes) -> bytes:
+        deadlines.extend(int(ms) for ms in re.findall(rb"holdfast-deadline-ms: (\d+)", request))
+        return request
+
+    # The attempts of one request have ever shorter deadlines, so a longer one belongs to its repetition.
+    proxy.rewrites = observe
+    proxy.loses = lambda _: deadlines == sorted(deadlines, reverse=True)
+    try:
+        async with connect(proxy.url, deadline_ms=3000) as db:
+            changes = await db.execute(f"UPDATE {keys.name} SET n = n + 1 WHERE TRUE")
+    finally:
+        proxy.close()
+    assert (changes.changed, changes.atomic, proxy.lost > 0) == (1010, False, True)
+    assert {item.value["n"] async for item in keys.scan()} == {1}
 
 
 async def test_reports_concurrent_values() -> None:

@@ -745,10 +745,10 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await tab.confirm('Run this UPDATE statement?', 'Run');
     await tab.seen('Some rows may have been changed.');
     await tab.press('Continue the statement');
-    await tab.seen('1,000 changed, 0 not changed, 0 unknown');
+    await tab.seen('500 changed, in');
     await tab.seen('Some rows may have been changed.');
     await tab.press('Continue the statement');
-    await tab.seen('1,100 changed, 0 not changed, 0 unknown');
+    await tab.seen('1,100 changed, in');
     await tab.page.unroute('**/gateway/query');
     const query = 'SELECT COUNT(*) AS once FROM many WHERE n = 1';
     expect(await api('POST', 'query', { query })).toMatchObject({ rows: [{ once: 1100 }] });

@@ -184,12 +184,12 @@ describe('a query', () => {
     expect(rows).toEqual(whole.rows);
   });
 
-  it('changes rows one by one, and returns their number', async () => {
+  it('changes rows, and returns their number', async () => {
     const { changes } = await query(
       "UPDATE default SET age = age + 1000, address.zip = $1 WHERE city = 'Chur'",
       [7000],
     );
-    expect(changes).toMatchObject({ changed: PEOPLE / 4, failed: 0, unknown: 0 });
+    expect(changes).toMatchObject({ changed: PEOPLE / 4, failed: 0 });
     const { rows } = await query(
       'SELECT COUNT(*) AS n FROM default WHERE age >= 1000 AND address.zip = 7000',
     );

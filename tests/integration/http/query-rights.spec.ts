@@ -127,7 +127,7 @@ it('a token for a prefix changes nothing else', async () => {
   const plan = await query(acme, 'EXPLAIN DELETE FROM default WHERE TRUE');
   expect(JSON.stringify(plan)).not.toContain('estimatedRows');
   expect(await query(acme, 'UPDATE default SET seen = TRUE WHERE pay > 0')).toMatchObject({
-    changes: { changed: 30, failed: 0, unknown: 0 },
+    changes: { changed: 30, failed: 0 },
   });
   expect(await count('seen')).toEqual([{ n: 30 }]);
   expect(await query(acme, "DELETE FROM default WHERE owner = 'beta/'")).toMatchObject({

@@ -37,7 +37,7 @@ export function addQueryCommand(program: Command, output: Output): void {
     .argument('[statement]', 'SELECT, INSERT, UPDATE, DELETE or EXPLAIN')
     .argument('[parameters...]', 'values of $1, $2 and so on: JSON, and what is no JSON is text')
     .option('--idempotency-key <key>', 'change each row once, however often this is sent', nonEmpty)
-    .option('--no-atomic', 'change each row by itself, so that the search can take longer than the deadline')
+    .option('--no-atomic', 'change the rows in batches, so that the search can take longer than the deadline')
     .addOption(
       new Option('--format <format>', 'write the rows for other programs, not as a table')
         .choices(FORMATS)
@@ -90,7 +90,7 @@ class StatementPrinter {
   readonly #client: Client;
   readonly #options: QueryOptions;
   readonly #output: Output;
-  /** A statement has left rows unchanged, or their outcome is unknown. */
+  /** A statement has left rows unchanged. */
   hasFailedRows = false;
 
   constructor(client: Client, options: QueryOptions, output: Output) {
@@ -177,9 +177,8 @@ class StatementPrinter {
       // Another run would not return these rows again.
       this.#output.note(error.unwritten.trimEnd());
       const extent = isComplete ? 'was applied' : 'was stopped before its end';
-      const unknown = changes.unknown > 0 ? `, ${formatCount(changes.unknown)} without an answer` : '';
       throw toAppliedError(
-        `the statement ${extent} (${formatCount(changes.changed)} changed${unknown}), and the rest of its result is on standard error, because ${error.message}`,
+        `the statement ${extent} (${formatCount(changes.changed)} changed), and the rest of its result is on standard error, because ${error.message}`,
       );
     }
   }
@@ -207,12 +206,13 @@ class StatementPrinter {
   }
 
   #changes(changes: ChangedRows): void {
-    const { changed, failed, unknown, failures } = changes;
-    if (failed + unknown > 0) this.hasFailedRows = true;
-    if (failed > 0) process.exitCode = EXIT.refused;
-    if (unknown > 0) process.exitCode = EXIT.unknown;
+    const { changed, failed, failures, through } = changes;
+    if (failed > 0) {
+      this.hasFailedRows = true;
+      process.exitCode = EXIT.refused;
+    }
     if (this.#options.json === true) return this.#output.json(changes);
-    const summary = `${changes.undercounted ? 'at least ' : ''}${formatCount(changed)} changed`;
+    const summary = `${formatCount(changed)} changed`;
     if (this.#options.format === undefined) this.#output.line(summary);
     else this.#output.note(summary);
     if (failed > 0) this.#output.note(`${formatCount(failed)} not changed`);
@@ -220,7 +220,8 @@ class StatementPrinter {
       const owner = conflict?.key === undefined ? '' : `; the row ${conflict.key} has the value`;
       this.#output.note(`${key}: ${code}: ${detail}${owner}`);
     }
-    if (unknown > 0) this.#output.note(`${formatCount(unknown)} without an answer: changed or not`);
+    if (failed > 0 && through !== undefined)
+      this.#output.note(`the statement has stopped after the key ${through}`);
   }
 }
 

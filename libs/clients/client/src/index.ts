@@ -116,7 +116,6 @@ export {
   type StatementRunner,
   type TransactionEffects,
   type TransactionState,
-  mayHaveChanged,
   sumOfChanges,
 } from '@holdfast/query';
 export { checkedStep } from './base/refusal.ts';

@@ -21,11 +21,11 @@ export { ConditionCompiler } from './coordinator/condition-compiler.ts';
 export type { GlobalIndexes } from './coordinator/global-lookup.ts';
 export { QueryCoordinator } from './coordinator/query-coordinator.ts';
 export { encodeStatementCursor } from './coordinator/statement-cursor.ts';
-export { findOperation } from './coordinator/statement-record.ts';
+export { findOperation, generateStatementKey } from './coordinator/statement-record.ts';
 export {
   type ChangedRows,
   type GrantedRows,
-  mayHaveChanged,
+  type Repetition,
   STATEMENT_ROWS_MAX,
   type StatementPage,
   type StatementRequest,
@@ -38,7 +38,7 @@ export { AccessGoneError, type PageWork, SelectRunner } from './execute/page.ts'
 export { SpanRecorder } from './execute/read-spans.ts';
 export type { EntryCursor, RowCursor, RowTally, Source } from './execute/source.ts';
 export { LANGUAGE_WORDS } from './language/language-words.ts';
-export { classifyStatement, parseQuery } from './language/parse-query.ts';
+export { classifyStatement, isUpdateOrDelete, parseQuery } from './language/parse-query.ts';
 export { QueryError } from './language/query-error.ts';
 export { listResultColumns } from './language/result-columns.ts';
 export { QUERY_CHARS_MAX, TEXT_STEPS, TokenStream } from './language/token-stream.ts';

@@ -77,14 +77,14 @@ it('refuses updates whose rows do not fit into memory together, and applies the 
   const { cluster, client, rows } = await start([]);
   for (const key of ['a', 'b']) await cluster.settle(rows.set(key, { n: 0, text: 'x'.repeat(1_000_000) }));
   // The assignment to `text.x` fails, so no statement conflicts with another.
+  const text = 'UPDATE default SET m = 1, n = 1, text.x = 1 WHERE TRUE';
+  // As in a gateway, which passes a refusal on instead of retrying.
+  const permit = () => ({ keyspace: 'default', keys: undefined });
   const update = (id: number): Promise<unknown> =>
-    client
-      .query('UPDATE default SET m = 1, n = 1, text.x = 1 WHERE TRUE', [], { idempotencyKey: `update-${id}` })
-      .changes()
-      .then(
-        ({ failed }) => failed,
-        (error: HoldfastError) => error.code,
-      );
+    client.statements.page({ text, parameters: [], permit, idempotencyKey: utf8(`update-${id}`) }).then(
+      ({ changes }) => changes?.failed,
+      (error: HoldfastError) => error.code,
+    );
   // Each statement holds its rows while it waits for the record of its idempotency key.
   for (const { machine } of cluster.servers) machine.faults.slowdown = 500;
   const outcomes = await cluster.settle(Promise.all(Array.from({ length: 30 }, (_, id) => update(id))));

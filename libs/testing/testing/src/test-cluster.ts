@@ -70,7 +70,7 @@ export class TestCluster implements AsyncDisposable {
   readonly #clients: DirectClient[] = [];
   readonly #gateways: ServedClient[] = [];
   #failure: Error | undefined;
-  /** Calls in progress that can wait without an operation: for the leases of cached schemas, or for a closed revision. */
+  /** Calls in progress that can wait without an operation: for the leases of cached schemas, for a closed revision, or for a retry. */
   #waitingCalls = 0;
 
   constructor({ seed = 1, nodes = 3, faults = [], startAt }: TestClusterOptions) {
@@ -191,6 +191,7 @@ export class TestCluster implements AsyncDisposable {
     });
     this.#clients.push(client);
     this.#keepTimeGoing(client.schemas, ['set', 'delete', 'settle']);
+    this.#keepTimeGoing(client.statements, ['page']);
     this.#keepTimeGoing(client.coordination, ['putFeed', 'restartFeed']);
     this.#keepTimeGoing(client.changeLogs, ['open', 'end', 'findRevision']);
     return client;

@@ -189,15 +189,14 @@ class Changes:
     For `CREATE INDEX` and `DROP INDEX`, `rows` has one row with the `name` and the `state` of the index.
     A build can still fail while the state is `building`: call `indexes.wait_until_ready`.
 
-    `undercounted` is true if an interrupted statement was retried after the retention of its keyspace. Each
-    row is still changed once, but earlier calls may have changed rows that `changed` lacks.
+    A large `UPDATE` or `DELETE` is not `atomic`: it commits batches in key order, and stops at the first one
+    with a failed row. `through` is the greatest key that they have committed.
     """
 
     changed: int = 0
     failed: int = 0
-    unknown: int = 0
     atomic: bool = True
-    undercounted: bool = False
+    through: str | None = None
     failures: list[RowFailure] = field(default_factory=list)
     rows: list[dict[str, Any]] = field(default_factory=list)
 
@@ -207,9 +206,8 @@ class Changes:
             return
         self.changed += changes["changed"]
         self.failed += changes["failed"]
-        self.unknown += changes["unknown"]
         self.atomic &= changes["atomic"]
-        self.undercounted |= changes.get("undercounted") is True
+        self.through = changes.get("through", self.through)
         self.failures += [
             RowFailure(
                 row.get("key"), row.get("code", "HF_INTERNAL"), row.get("detail", ""), parse_conflict(row)
@@ -221,7 +219,7 @@ class Changes:
 class StatementError(HoldfastError):
     """A statement has not changed all its rows. `changes` has the numbers up to the failure.
 
-    They lack the rows of a page whose request has failed, which may have been changed too.
+    They lack the rows of a batch whose request has failed, which may have been changed too.
 
     The outcome is `not_applied` only if no row was changed; after a partial change, it is `unknown`.
     """
@@ -229,36 +227,19 @@ class StatementError(HoldfastError):
     changes: Changes
 
 
-# The failure of a row has a code, but does not say whether it is retryable.
-_TRANSIENT_CODES = {
-    "HF_CONFLICT",
-    "HF_DEADLINE_EXCEEDED",
-    "HF_DISK_FULL",
-    "HF_NO_QUORUM",
-    "HF_NOT_LEADER",
-    "HF_OVERLOADED",
-    "HF_QUOTA_EXCEEDED",
-    "HF_RANGE_STOPPED",
-    "HF_TIMEOUT",
-    "HF_UNAVAILABLE",
-}
-
-
 def statement_error(changes: Changes, cause: HoldfastError | None) -> StatementError:
-    outcome: Outcome = "not_applied"
-    has_further = changes.undercounted or (cause is not None and cause.outcome == "unknown")
-    if changes.changed or changes.unknown or has_further:
-        outcome = "unknown"
-    unconfirmed = RowFailure(None, "HF_TIMEOUT", "the cluster has not confirmed all rows", None)
-    reason = cause or next(iter(changes.failures), None) or unconfirmed
-    counts = f"{changes.changed} rows changed, {changes.failed} failed, {changes.unknown} unknown"
+    has_further = cause is not None and cause.outcome == "unknown"
+    outcome: Outcome = "unknown" if changes.changed or has_further else "not_applied"
+    unnamed = RowFailure(None, "HF_INTERNAL", "the response names no row", None)
+    reason = cause or next(iter(changes.failures), unnamed)
+    extent = "" if changes.through is None else f" up to the key {changes.through!r}"
+    counts = f"{changes.changed} rows changed{extent}, {changes.failed} failed"
     if has_further:
         counts += ", and further rows may have been changed"
     error = StatementError(
         reason.code, f"{counts}: {reason.detail}", outcome=outcome, conflict=reason.conflict
     )
-    is_transient = all(failure.code in _TRANSIENT_CODES for failure in changes.failures)
-    error.retryable = cause is None and outcome == "not_applied" and is_transient
+    error.retryable = False
     error.changes = changes
     return error
 

@@ -19,7 +19,7 @@ COMMITTED = REVISION | {"succeeded": bool, "failed_check?": int, "results": [dic
 
 _CONFLICT: Shape = {"index": str, "keyspace": str}
 _FAILURE: Shape = {"conflict?": _CONFLICT}
-_CHANGES: Shape = {"changed": int, "failed": int, "unknown": int, "atomic": bool, "failures": [_FAILURE]}
+_CHANGES: Shape = {"changed": int, "failed": int, "atomic": bool, "failures": [_FAILURE], "through?": str}
 RESULT = REVISION | {"rows": [dict], "cursor?": str, "warnings?": [str], "changes?": _CHANGES}
 _WRITE: Shape = {"op": str, "keyspace": str, "key_base64url": str}
 TRANSACTION_RESULT = RESULT | {"transaction": {"reads?": str, "scope": str, "writes": [_WRITE]}}

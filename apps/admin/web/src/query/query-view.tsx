@@ -11,7 +11,6 @@ import { CodeEditor } from '../editor/code-editor.tsx';
 import type { SqlSchema } from '../editor/sql-language.ts';
 import { activeKeyspaces, rememberKeyspaces, ReplacedError } from '../keyspaces/keyspaces.ts';
 import { download } from '../parts/download.ts';
-import { quantity } from '../parts/format.ts';
 import { useProblem } from '../parts/late-problems.tsx';
 import { Problem } from '../parts/page.tsx';
 import { ask } from '../parts/question.tsx';
@@ -22,7 +21,7 @@ import { history, remember } from './history.ts';
 import { changesData, changesRows, explained, locateError, readVerb } from './plan-step.ts';
 import { toCsv, toGrid, toJson } from './result-grid.ts';
 import { type Result, ResultPanel } from './result-panel.tsx';
-import { appendPage, fetchAllRows, fetchPage } from './statements.ts';
+import { appendPage, fetchAllRows, fetchBatch, fetchPage } from './statements.ts';
 
 const FIRST_STATEMENT = 'SELECT * FROM default LIMIT 20';
 
@@ -63,12 +62,9 @@ async function finishChange(begun: Result, stopped: AbortSignal): Promise<void> 
   const { statement, identity, check } = begun;
   for (let shown = begun; shown.isUnfinished === true && !stopped.aborted;) {
     const startedMs = performance.now();
-    const page = await fetchPage(statement, { cursor: shown.cursor, identity });
+    const page = await fetchBatch(statement, { cursor: shown.cursor, identity }, stopped);
     // Another statement has been started, or the user has signed out.
     if (result.peek() !== shown) return;
-    const { unknown = 0 } = page.changes ?? {};
-    // A repetition of the page finds out what has happened to these rows.
-    if (unknown > 0) throw new Error(`The cluster has not confirmed ${quantity(unknown, 'row')}`);
     const ms = shown.ms + performance.now() - startedMs;
     shown = {
       ...appendPage(shown, page),

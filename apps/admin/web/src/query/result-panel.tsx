@@ -71,10 +71,12 @@ function summarize({ statement, rows, cursor, changes, ms, isUnfinished }: Resul
       ? 'The statement has not finished, and may have changed further rows. Running it again would start at the first row.'
       : '';
   if (changes !== undefined) {
-    const { changed, failed, unknown, atomic, undercounted } = changes;
-    if (atomic === true && failed > 0)
-      return `Nothing was changed, because ${quantity(failed, 'row')} failed.`;
-    return `${undercounted === true ? 'At least ' : ''}${count(changed)} changed, ${count(failed)} not changed, ${count(unknown)} unknown, ${took}. ${rest}`.trim();
+    const { changed, failed, through } = changes;
+    if (failed === 0) return `${count(changed)} changed, ${took}. ${rest}`.trim();
+    const cause = `because ${quantity(failed, 'row')} failed.`;
+    return through === undefined
+      ? `Nothing was changed, ${cause}`
+      : `${count(changed)} changed. The statement has stopped after the key ${through}, ${cause}`;
   }
   if (isUnfinished === true) return rest;
   if (changesData(statement)) return `Done, ${took}.`;

@@ -1,24 +1,22 @@
 import type { PlanStep } from '@holdfast/client';
 import type { QueryResult } from '@holdfast/transport/http-api';
-import { request } from '../api/request.ts';
+import { request, RequestError } from '../api/request.ts';
 import { splitElements, splitMembers } from '../parts/json-text.ts';
 import { changesData, changesRows } from './plan-step.ts';
 
 const PAGE_ROWS = 200;
-/** As many as the gateway lists for one page. */
-const FAILURES_MAX = 10;
+/** How long a batch of a change is repeated, and the delay between its requests, in milliseconds. */
+const BATCH_RETRY_MS = { total: 30_000, delay: 1000 };
 const EXPORT_PAGE_ROWS = 1000;
 /** An export is assembled in the memory of the tab. */
 const EXPORT_ROWS_MAX = 100_000;
 const EXPORT_CHARS_MAX = 100_000_000;
 
 /** The response to `POST /v1/query`. */
-export interface ResultPage extends Pick<QueryResult, 'cursor' | 'warnings'> {
+export interface ResultPage extends Pick<QueryResult, 'changes' | 'cursor' | 'warnings'> {
   /** The source text of each row. */
   readonly rows: readonly string[];
   readonly plan?: PlanStep;
-  /** The sum of several pages has no `atomic`. */
-  readonly changes?: Omit<NonNullable<QueryResult['changes']>, 'atomic'> & { readonly atomic?: boolean };
 }
 
 interface PageOptions {
@@ -52,16 +50,33 @@ export async function fetchPage(query: string, options: PageOptions = {}): Promi
   }
 }
 
+/** Runs a batch of a change. A later one is repeated when the cluster reports a transient error, so that the change is finished. */
+export async function fetchBatch(
+  query: string,
+  options: PageOptions,
+  stopped: AbortSignal,
+): Promise<ResultPage> {
+  const endsAtMs = performance.now() + BATCH_RETRY_MS.total;
+  for (;;) {
+    try {
+      return await fetchPage(query, options);
+    } catch (error) {
+      const isTransient = error instanceof RequestError && error.isRetryable;
+      if (!isTransient || options.cursor === undefined || performance.now() > endsAtMs) throw error;
+      await new Promise((resolve) => setTimeout(resolve, BATCH_RETRY_MS.delay));
+      if (stopped.aborted) throw error;
+    }
+  }
+}
+
 /** The result of a statement up to and including `page`. */
 export function appendPage(before: ResultPage, page: ResultPage): ResultPage {
   const rows = [...before.rows, ...page.rows];
   if (before.changes === undefined || page.changes === undefined) return { ...page, rows };
   const changes = {
+    ...before.changes,
+    ...page.changes,
     changed: before.changes.changed + page.changes.changed,
-    unknown: before.changes.unknown + page.changes.unknown,
-    failed: before.changes.failed + page.changes.failed,
-    undercounted: before.changes.undercounted === true || page.changes.undercounted === true,
-    failures: [...before.changes.failures, ...page.changes.failures].slice(0, FAILURES_MAX),
   };
   return { ...page, rows, changes };
 }

@@ -22,9 +22,12 @@ export const STATEMENT_SCHEMAS: Readonly<Record<string, Json>> = {
       revision: {
         type: 'integer',
         description:
-          'All pages show the keyspaces as they were at this revision; 0 if the statement reads none. After an atomic change: the revision of its writes.',
+          'All pages show the keyspaces as they were at this revision; 0 if the statement reads none. After a change: the revision of its writes.',
       },
-      cursor: { type: 'string', description: 'For the next page; absent on the last one.' },
+      cursor: {
+        type: 'string',
+        description: 'For the next page or batch; absent on the last one, and after a row has failed.',
+      },
       plan: ref('PlanStep'),
       transaction: {
         type: 'object',
@@ -54,20 +57,23 @@ export const STATEMENT_SCHEMAS: Readonly<Record<string, Json>> = {
       },
       changes: {
         type: 'object',
-        description: 'For INSERT, UPDATE and DELETE: the outcome for the rows that met the condition.',
-        required: ['changed', 'unknown', 'failed', 'failures', 'atomic'],
+        description: 'For INSERT, UPDATE and DELETE: the outcome of the transaction of this request.',
+        required: ['changed', 'failed', 'failures', 'atomic'],
         properties: {
           changed: { type: 'integer' },
-          unknown: { type: 'integer', description: 'No response arrived: they may have been changed.' },
-          failed: { type: 'integer' },
+          failed: {
+            type: 'integer',
+            description: 'Rows that have kept the transaction from committing, and have ended the statement.',
+          },
           atomic: {
             type: 'boolean',
-            description: 'The statement was one transaction, and has changed all of its rows or none.',
-          },
-          undercounted: {
-            type: 'boolean',
             description:
-              'Present if an interrupted page was retried after the retention: earlier requests may have changed further rows.',
+              'The statement was one transaction, and has changed all of its rows or none. False: this was one of its batches.',
+          },
+          through: {
+            type: 'string',
+            description:
+              'The greatest key of this batch, if it has committed rows. Batches proceed in key order.',
           },
           failures: {
             type: 'array',

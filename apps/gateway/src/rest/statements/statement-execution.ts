@@ -1,10 +1,5 @@
 import { getCaller, PER_OPERATION } from '@holdfast/access';
-import {
-  type StatementPage,
-  type StatementRequest,
-  type StatementRunner,
-  mayHaveChanged,
-} from '@holdfast/client';
+import type { StatementPage, StatementRequest, StatementRunner } from '@holdfast/client';
 import type { Outcome } from '@holdfast/wire';
 import type { z } from 'zod';
 import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
@@ -150,8 +145,8 @@ function toRequest(body: StatementBody, request: ApiRequest): StatementRequest {
 
 /** The outcome for an error that takes the place of a page. */
 export function classifyOutcome({ changes, transaction }: StatementPage): Outcome {
-  if (changes === undefined || transaction !== undefined || !mayHaveChanged(changes)) return 'not_applied';
-  return changes.atomic && changes.unknown === 0 ? 'applied' : 'unknown';
+  if (changes === undefined || transaction !== undefined || changes.changed === 0) return 'not_applied';
+  return changes.atomic ? 'applied' : 'unknown';
 }
 
 /** A row has the white space of its document. In JSON, a line break can only stand between two tokens. */

@@ -28,12 +28,17 @@ export const statementSchema = z.strictObject({
     .max(1_000_000)
     .optional()
     .describe('`cursor` of the page before, with the same statement and parameters.'),
-  limit: z.int().min(1).max(STATEMENT_ROWS_MAX).optional().describe('Rows of one page.'),
+  limit: z
+    .int()
+    .min(1)
+    .max(STATEMENT_ROWS_MAX)
+    .optional()
+    .describe('Rows of one page. A batch of an UPDATE or DELETE has at most 500.'),
   atomic: z
     .literal(false)
     .optional()
     .describe(
-      '`false`: an UPDATE or DELETE changes each row by itself, and its search can continue over several pages.',
+      '`false`: an UPDATE or DELETE need not be one transaction, so its search can continue over several batches.',
     ),
 });
 

@@ -277,9 +277,9 @@ export type QueryResult = {
     }>;
     /** Rows of this page. */
     readonly count: number;
-    /** All pages show the keyspaces as they were at this revision; 0 if the statement reads none. After an atomic change: the revision of its writes. */
+    /** All pages show the keyspaces as they were at this revision; 0 if the statement reads none. After a change: the revision of its writes. */
     readonly revision: number;
-    /** For the next page; absent on the last one. */
+    /** For the next page or batch; absent on the last one, and after a row has failed. */
     readonly cursor?: string | undefined;
     readonly plan?: PlanStep | undefined;
     /** For a request with `transaction`: what this page adds to the commit. */
@@ -295,16 +295,15 @@ export type QueryResult = {
     } | undefined;
     /** Probable mistakes in the statement that its rows have shown; absent if there are none. */
     readonly warnings?: ReadonlyArray<string> | undefined;
-    /** For INSERT, UPDATE and DELETE: the outcome for the rows that met the condition. */
+    /** For INSERT, UPDATE and DELETE: the outcome of the transaction of this request. */
     readonly changes?: {
         readonly changed: number;
-        /** No response arrived: they may have been changed. */
-        readonly unknown: number;
+        /** Rows that have kept the transaction from committing, and have ended the statement. */
         readonly failed: number;
-        /** The statement was one transaction, and has changed all of its rows or none. */
+        /** The statement was one transaction, and has changed all of its rows or none. False: this was one of its batches. */
         readonly atomic: boolean;
-        /** Present if an interrupted page was retried after the retention: earlier requests may have changed further rows. */
-        readonly undercounted?: boolean | undefined;
+        /** The greatest key of this batch, if it has committed rows. Batches proceed in key order. */
+        readonly through?: string | undefined;
         readonly failures: ReadonlyArray<{
             readonly key?: string | undefined;
             readonly code?: string | undefined;
@@ -1251,9 +1250,9 @@ export type QueryBody = {
     readonly parameters?: ReadonlyArray<unknown> | undefined;
     /** `cursor` of the page before, with the same statement and parameters. */
     readonly cursor?: string | undefined;
-    /** Rows of one page. From 1 to 1,000. */
+    /** Rows of one page. A batch of an UPDATE or DELETE has at most 500. From 1 to 1,000. */
     readonly limit?: number | undefined;
-    /** `false`: an UPDATE or DELETE changes each row by itself, and its search can continue over several pages. */
+    /** `false`: an UPDATE or DELETE need not be one transaction, so its search can continue over several batches. */
     readonly atomic?: false | undefined;
     /**
      * TransactionState

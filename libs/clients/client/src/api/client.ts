@@ -28,6 +28,7 @@ import {
 import { CLIENT, COORDINATION, STATEMENTS } from './arguments/generated/signatures.ts';
 import { checked, checkMethods } from './arguments/signature.ts';
 import { type Query, queryOver, toStatement } from './query/query.ts';
+import { RetryingStatements } from './query/retrying-statements.ts';
 import type { QueryOptions } from './options.ts';
 import type { Statement } from './query/sql-template.ts';
 import { FlowControlledTransport } from '../base/flow/flow-controlled-transport.ts';
@@ -106,7 +107,10 @@ export class Client {
     this.keyspaces = parts.keyspaces;
     this.indexes = parts.indexes;
     this.schemas = parts.schemas;
-    this.statements = checked(statements, STATEMENTS);
+    this.statements = checked<StatementRunner>(
+      new RetryingStatements(statements, transport, random),
+      STATEMENTS,
+    );
     this.coordination = checked(coordination, COORDINATION);
   }
 

@@ -179,10 +179,10 @@ export interface QueryOptions extends Omit<WriteCallOptions, 'consistency' | 'co
   readonly revision?: number | undefined;
   /** Read the state at this time, by the clock of the cluster. It stands for a `revision`, so only one of them can be given. */
   readonly at?: Date | undefined;
-  /** Rows per request, at most 1,000. */
+  /** Rows per request: at most 1,000, and 500 for a batch of an `UPDATE` or `DELETE`. */
   readonly pageSize?: number | undefined;
   /**
-   * False: an `UPDATE` or `DELETE` changes each row by itself, so its search can take longer than one deadline. By default, it is
+   * False: an `UPDATE` or `DELETE` may always run in batches, so its search can take longer than one deadline. By default, it is
    * one transaction if its rows fit into one.
    */
   readonly atomic?: false | undefined;

@@ -93,6 +93,8 @@ export const BRIEF_CALL_MS_MAX = 120_000;
 export const RETRY_MS = { base: 10, cap: 500 } as const;
 /** Most attempts for one operation, without redirects, rejections by a node that is overloaded, and those of a write with an unknown outcome that no gateway answers. */
 export const ATTEMPTS_MAX = 10;
+/** Default deadlines for which a request of an `UPDATE` or `DELETE` is repeated, counted from its last completed batch. */
+export const STALLED_DEADLINES_MAX = 6;
 /**
  * Most connections that may end during one operation, so that a request that crashes nodes does not reach all of them.
  */

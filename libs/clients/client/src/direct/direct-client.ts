@@ -106,6 +106,7 @@ export class DirectClient extends Client {
         new QueryCoordinator(transport, clock, {
           indexes: new CachedGlobalIndexes(transport),
           schemas,
+          random,
         }),
         indexAdmin,
         recordedCalls,

@@ -9,13 +9,14 @@ import {
 } from '@holdfast/io';
 import {
   classifyStatement,
+  generateStatementKey,
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
   type TransactionEffects,
   type TransactionState,
 } from '@holdfast/query';
-import { type Idempotency, type RequestedStep, revisionRefusal } from '@holdfast/transport';
+import { type RequestedStep, revisionRefusal } from '@holdfast/transport';
 import { Condition, HoldfastError, KEEP_TTL, OpKind, PatchFlag } from '@holdfast/wire';
 import type { HttpRequest } from './http-exchange.ts';
 import { addReadLevel, fenceHeaders, idempotencyHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
@@ -49,8 +50,13 @@ export class RestStatements implements StatementRunner {
       (kind !== 'read' && kind !== 'explain' && transaction === undefined);
     // If a gateway fails during DROP INDEX, its retry runs again, and could drop a successor.
     const idempotent = isWrite && kind !== 'drop';
+    const { routes, pastRevision: sinceRevision } = this.#transport;
+    const { idempotencyKey, idempotencyScope } =
+      isWrite && given.idempotencyKey === undefined ? generateStatementKey(this.#random) : given;
+    given.onRepeatable?.({ idempotencyKey, idempotencyScope, repeatedSince: sinceRevision });
     const headers = {
-      ...(isWrite && idempotencyHeaders(given.idempotencyKey === undefined ? this.#generateKey() : given)),
+      ...(isWrite && idempotencyHeaders({ idempotencyKey, idempotencyScope })),
+      ...(given.repeatedSince !== undefined && { 'holdfast-repeated-since': String(given.repeatedSince) }),
       ...fenceHeaders(given.fence),
       'content-type': 'application/json',
       accept: 'application/x-ndjson',
@@ -72,12 +78,12 @@ export class RestStatements implements StatementRunner {
       answerBytesMax: PAGE_BYTES_MAX,
       canPipeline: idempotent || !isWrite,
     };
-    const { routes, pastRevision: sinceRevision } = this.#transport;
     const { body } = await routes.send(
       {
         isWrite,
         idempotent,
-        sinceRevision,
+        // A cursor names its keyspace by id.
+        sinceRevision: cursor === undefined ? (given.repeatedSince ?? sinceRevision) : undefined,
         encode: () => request,
         decode: (answer) => (answer.header('holdfast-revision') === undefined ? undefined : answer),
       },
@@ -95,11 +101,6 @@ export class RestStatements implements StatementRunner {
       revision: end.revision as Revision,
       ...(effects && { transaction: toEffects(effects) }),
     };
-  }
-
-  #generateKey(): Idempotency {
-    const digits = Array.from({ length: 4 }, () => this.#random.nextU32().toString(36));
-    return { idempotencyKey: utf8(`query-${digits.join('')}`), idempotencyScope: 'long-call' };
   }
 }
 

@@ -8,7 +8,7 @@ import { type FoundRow, readFoundRow } from './row-change.ts';
 const JSON_TYPE = 'application/json';
 
 /** The steps of work to prepare the write of a row and to submit it. */
-export const ROW_STEPS = 4000;
+const ROW_STEPS = 4000;
 
 /** What a statement does to one row. */
 export interface RowWrite extends Omit<FoundRow, 'values'> {

@@ -31,15 +31,7 @@ import type { PlannedStatement } from '../change/plan-statement.ts';
 import type { FoundRow } from '../change/row-change.ts';
 import { buildWrites, type PermitWrite, type RowFailure, type RowWrite } from '../change/row-writes.ts';
 import { RESULT_CHARS_ENOUGH, ROW_CHARS_MAX } from '../execute/result-size.ts';
-import {
-  asApplied,
-  blame,
-  changedAll,
-  type ChangeResult,
-  countChanged,
-  describeFailures,
-  unchanged,
-} from './change-result.ts';
+import { asApplied, blame, changedAll, type ChangeResult, countChanged, unchanged } from './change-result.ts';
 import {
   type GuardedKey,
   isEvaluatedResult,
@@ -47,20 +39,14 @@ import {
   toEvaluatedOperation,
 } from './evaluated-write.ts';
 import type { RequestScope } from './keyspace-reader.ts';
-import {
-  type AttemptRecords,
-  ignoreFailure,
-  type Intent,
-  type SelectedRows,
-  type StatementRecord,
-} from './statement-record.ts';
+import type { AttemptRecords, Intent } from './statement-record.ts';
 import type { TransactionView } from './transaction-view.ts';
 import { toOperation } from './write-operation.ts';
 
 /** Longest delay between two attempts, in milliseconds. */
 const RETRY_MS_MAX = 100;
 
-/** The keys of the rows of an atomic statement together, in bytes. Its transaction has each of them twice, in a check and in a step. */
+/** The keys of the rows of an atomic statement or a batch together, in bytes. Its transaction has each of them twice, in a check and in a step. */
 const KEYS_BYTES_MAX = TRANSACTION_KEY_BYTES_MAX / 2;
 
 /** The errors of a step whose statement a range evaluates. */
@@ -71,19 +57,22 @@ const EVALUATION_ERRORS: ReadonlySet<ErrorCode> = new Set([
   'HF_BAD_REQUEST',
 ]);
 
-/** The parameters for the changes of one page. */
+/** The parameters for the transaction of one request. */
 export interface ChangingStatement extends RequestScope {
   /** Undefined without an idempotency key. */
-  readonly record: StatementRecord | undefined;
-  /** Its rows are never changed one by one. */
+  readonly attempts: AttemptRecords | undefined;
+  /** It is never divided into batches. */
   readonly mustBeAtomic: boolean;
+  /** False if the request is for a batch, however few rows there are. */
+  readonly mayBeAtomic: boolean;
   readonly keyspace: string | KeyspaceId;
   /** The keyspace in which the rows were found. They are not written to another one with its name. */
   readonly keyspaceId: number;
   /** See `GrantedRows.keys`. */
   readonly readable: readonly KeyInterval[] | undefined;
   readonly permitWrite: PermitWrite;
-  readonly select: SelectAgain;
+  /** Runs the query of the change again, from the cursor of the request. */
+  readonly select: (wanted: WantedRows) => Promise<Selection>;
 }
 
 /** The results of the query of a change at one revision. */
@@ -94,17 +83,19 @@ export interface Selection {
   readonly rows: readonly FoundRow[];
   /** The order key of each row. */
   readonly orders: readonly Uint8Array[];
-  /** False when the statement has further rows. */
-  readonly isWhole: boolean;
+  /** The last key of the interval that it covers. Undefined when the statement has no rows after these. */
+  readonly through: Uint8Array | undefined;
 }
 
-/**
- * Runs the query of a change again.
- *
- * @param keys undefined = all that the caller may read
- * @param at undefined = in the latest state
- */
-export type SelectAgain = (keys: readonly KeyInterval[] | undefined, at?: SelectedRows) => Promise<Selection>;
+/** Restricts a {@link Selection}. */
+export interface WantedRows {
+  /** Default: all that the caller may read. */
+  readonly keys?: readonly KeyInterval[] | undefined;
+  readonly through?: Uint8Array | undefined;
+  readonly rowsMax?: number | undefined;
+  /** Default: in the latest state. */
+  readonly at?: Pick<Intent, 'revision' | 'pinned'>;
+}
 
 /** The writes for a selection, and the rows of RETURNING for them. */
 interface Prepared {
@@ -116,6 +107,14 @@ interface Prepared {
 /** The limit that keeps the rows of a statement from being one transaction. */
 interface Excess {
   readonly excess: string;
+  /** The last row within the limit, if that is known. */
+  readonly fitsThrough?: Uint8Array | undefined;
+}
+
+/** The rows of an attempt, and how they are recorded. */
+interface Attempt {
+  readonly selection: Selection;
+  readonly intent: Intent;
 }
 
 type AttemptResult = ChangeResult | Excess | 'conflict';
@@ -125,8 +124,10 @@ type AttemptResult = ChangeResult | Excess | 'conflict';
  * are selected again, and the ranges evaluate the statement for them when they apply the transaction, so that other writes cannot
  * starve it (ADR 0130). The two kinds of attempts alternate until the deadline.
  *
+ * The rows are those of a whole statement, or of one batch. The interval of a batch shrinks until its rows fit (ADR 0143).
+ *
  * With an idempotency key, all repetitions of a request share their {@link AttemptRecords}. An attempt begins only when the one
- * before it can no longer be applied, so at most one of them ever is (ADR 0106).
+ * before it can no longer be applied, so at most one of them ever is (ADR 0106), and all repetitions end with the same interval.
  */
 export class AtomicChange {
   readonly #statement: ChangingStatement;
@@ -138,62 +139,87 @@ export class AtomicChange {
   #releaseMutex: Cancel | undefined;
   #prepared: readonly [Selection, Promise<Prepared | Excess>] | undefined;
 
-  constructor(statement: ChangingStatement, attempts: AttemptRecords | undefined) {
+  constructor(statement: ChangingStatement) {
     this.#statement = statement;
-    this.#attempts = attempts;
+    this.#attempts = statement.attempts;
   }
 
-  #intentFor({ revision, pinned, isWhole, rows }: Selection): Intent {
-    const fits = isWhole && rows.length <= ATOMIC_ROWS_MAX;
+  /** The attempt for these rows, or for the first ones if they are too large for one transaction and may be divided. */
+  async plan(found: Selection): Promise<Attempt> {
+    const prepared = await this.#tryPrepare(found);
+    const through = prepared && 'excess' in prepared ? prepared.fitsThrough : undefined;
+    if (through === undefined || this.#statement.mustBeAtomic)
+      return { selection: found, intent: await this.#toIntent(found) };
+    const rows = found.rows.filter(({ key }) => compareBytes(key, through) <= 0);
+    const selection = { ...found, rows, through };
+    return { selection, intent: await this.#toIntent(selection) };
+  }
+
+  async #toIntent(selection: Selection): Promise<Intent> {
+    const { revision, pinned, through, rows } = selection;
+    const prepared = await this.#tryPrepare(selection);
+    const keys = prepared !== undefined && 'writes' in prepared ? prepared.writes.map(({ key }) => key) : [];
+    const last = keys.sort(compareBytes).at(-1);
     return {
-      isAtomic: this.#statement.mustBeAtomic || fits,
       revision,
       pinned,
       isNarrowed: this.#keys !== undefined,
+      through: through === undefined || this.#statement.mustBeAtomic ? undefined : base64Url(through),
+      rowCount: rows.length,
+      lastKey: last && base64Url(last),
     };
-  }
-
-  /** The intent of an attempt with these rows, as it is recorded. */
-  async toRecorded(selection: Selection, intent: Intent = this.#intentFor(selection)): Promise<Intent> {
-    if (!intent.isAtomic) return intent;
-    // The attempt reports the error, unless an earlier request has recorded another intent.
-    const prepared = await this.#prepare(selection).catch(() => undefined);
-    const keys = prepared !== undefined && 'writes' in prepared ? prepared.writes.map(({ key }) => key) : [];
-    const last = keys.sort(compareBytes).at(-1);
-    return { ...intent, lastKey: last && base64Url(last) };
   }
 
   /**
    * @param recorded the intent of an earlier request for the first attempt
-   * @returns an excess when nothing was changed, because the rows are not one transaction
-   * @throws HoldfastError `HF_CONFLICT` at the deadline
+   * @returns the result, and the intent of the attempt that has led to it
+   * @throws HoldfastError `HF_CONFLICT` at the deadline, `HF_QUERY_TOO_LARGE`, and every error after which a repetition can succeed
    */
-  run(first: Selection, recorded?: Intent): Promise<ChangeResult | Excess> {
+  run(first: Attempt, recorded?: Intent): Promise<readonly [ChangeResult, Intent]> {
     return this.#run(first, recorded).finally(() => this.#releaseMutex?.());
   }
 
-  async #run(first: Selection, recorded: Intent | undefined): Promise<ChangeResult | Excess> {
-    const { clock, select, mustBeAtomic } = this.#statement;
-    let [selection, intent, earlier] = [first, this.#intentFor(first), recorded];
-    let excess: Excess = { excess: 'it has too many rows' };
+  async #run(first: Attempt, recorded: Intent | undefined): Promise<readonly [ChangeResult, Intent]> {
+    const { clock, select, mayBeAtomic } = this.#statement;
+    let [own, earlier] = [first, recorded];
     for (let attempt = 0, beganMs = clock.monotonicMs(); ; attempt++) {
-      const agreed = earlier ?? intent;
-      if (!agreed.isAtomic) return excess;
-      const outcome =
+      const intent = earlier ?? own.intent;
+      let outcome =
         earlier === undefined
-          ? await this.#attempt(selection, attempt)
-          : await this.#repeat(agreed, attempt, first.planned);
-      if (outcome !== 'conflict') {
-        if (!('excess' in outcome) || mustBeAtomic) return outcome;
-        [excess, intent] = [outcome, { isAtomic: false }];
-      } else {
-        if (earlier === undefined) await this.#backOff(attempt, clock.monotonicMs() - beganMs, selection);
-        beganMs = clock.monotonicMs();
-        selection = await select(this.#keys);
-        intent = this.#intentFor(selection);
+          ? await this.#attempt(own.selection, attempt)
+          : await this.#repeat(earlier, attempt, first.selection.planned);
+      const through = readThrough(intent);
+      // Where not even the ranges can avoid the conflicts of a batch, fewer rows have fewer of them.
+      let shrinks = attempt > 0 && (through !== undefined || !mayBeAtomic);
+      if (outcome !== 'conflict' && 'excess' in outcome) {
+        outcome = await this.#withdraw(outcome, intent, attempt);
+        shrinks = true;
+      } else if (outcome === 'conflict' && earlier === undefined) {
+        await this.#backOff(attempt, clock.monotonicMs() - beganMs, own.selection);
       }
-      earlier = await this.#attempts?.propose?.(attempt + 1, await this.toRecorded(selection, intent));
+      if (outcome !== 'conflict') return [outcome, intent];
+      beganMs = clock.monotonicMs();
+      const rowsMax = shrinks ? Math.max(1, Math.ceil(intent.rowCount / 2)) : undefined;
+      own = await this.plan(await select({ keys: this.#keys, through, rowsMax }));
+      earlier = await this.#attempts?.propose(attempt + 1, own.intent);
     }
+  }
+
+  /** A range does not record that it has refused a transaction for its size, and after a split it could accept a copy. */
+  async #withdraw({ excess }: Excess, intent: Intent, attempt: number): Promise<ChangeResult | 'conflict'> {
+    const { mustBeAtomic, transaction } = this.#statement;
+    if (mustBeAtomic) {
+      const subject = transaction
+        ? 'a statement inside a transaction'
+        : 'an INSERT, or a change with LIMIT or RETURNING,';
+      const detail = `${subject} must fit into one transaction, but ${excess}; change fewer rows at once`;
+      throw new HoldfastError('HF_QUERY_TOO_LARGE', { detail });
+    }
+    const outcome = this.#attempts && (await this.#abort(intent, attempt));
+    const changed = outcome && countChanged(outcome);
+    return outcome === undefined || changed === undefined
+      ? 'conflict'
+      : changedAll(changed, outcome.revision, []);
   }
 
   async #attempt(selection: Selection, attempt: number): Promise<AttemptResult> {
@@ -201,8 +227,7 @@ export class AtomicChange {
     const prepared = await this.#prepare(selection);
     if ('excess' in prepared) return prepared;
     const { writes, failures } = prepared;
-    if (failures.length > 0 || writes.length === 0)
-      return unchanged(selection, describeFailures(failures, readable), true);
+    if (failures.length > 0 || writes.length === 0) return unchanged(selection.revision, failures, readable);
     return transaction === undefined
       ? this.#commit(selection, prepared, attempt)
       : this.#buffer(selection, prepared, transaction);
@@ -237,7 +262,8 @@ export class AtomicChange {
     const wasEvaluated = evaluated !== undefined;
     if (result instanceof HoldfastError) {
       if (wasEvaluated && (await this.#isRefusedForGood(result, attempt))) return 'conflict';
-      return (await this.#findOtherOutcome(result, attempt)) ?? this.#toFailure(result, selection, writes);
+      if (result.code === 'HF_IDEMPOTENCY_MISMATCH') return this.#confirmAborted(attempt);
+      return this.#toFailure(result, selection, writes);
     }
     if (!wasEvaluated && writes.length > 1 && !result.succeeded) return 'conflict';
     const { revision } = result;
@@ -282,34 +308,28 @@ export class AtomicChange {
     return this.#attempts === undefined || (await this.#attempts.find(attempt))?.refusal !== undefined;
   }
 
-  /** Without intents, another request can have made this attempt for another version of the row. Its outcome then holds. */
-  async #findOtherOutcome({ code }: HoldfastError, attempt: number): Promise<AttemptResult | undefined> {
-    if (code !== 'HF_IDEMPOTENCY_MISMATCH' || this.#attempts?.propose !== undefined) return undefined;
-    const outcome = await this.#attempts?.find(attempt).catch(ignoreFailure);
-    if (outcome === undefined) return undefined;
-    const changed = countChanged(outcome);
-    return changed === undefined ? 'conflict' : changedAll(changed, outcome.revision, []);
+  /** Another request has taken the idempotency key of this attempt. */
+  async #confirmAborted(attempt: number): Promise<'conflict'> {
+    const outcome = await this.#attempts?.find(attempt);
+    if (outcome !== undefined && countChanged(outcome) === undefined) return 'conflict';
+    const detail = 'another request with the same idempotency key may have changed the rows: repeat this one';
+    throw new HoldfastError('HF_CONFLICT', { detail, outcome: 'unknown' });
   }
 
-  #toFailure(error: HoldfastError, selection: Selection, writes: readonly RowWrite[]): AttemptResult {
-    if (error.outcome !== 'not_applied' || error.code === 'HF_IDEMPOTENCY_MISMATCH')
-      return unchanged(selection, { unknown: writes.length }, false);
+  /** @throws the error, unless the rows have caused it */
+  #toFailure(error: HoldfastError, { revision }: Selection, writes: readonly RowWrite[]): AttemptResult {
+    const { mustBeAtomic, readable } = this.#statement;
+    if (error.outcome !== 'not_applied' || error.retryable) throw error;
     if (error.code === 'HF_PRECONDITION_FAILED') return 'conflict';
-    const excess = error.detail ?? error.message;
-    if (error.code === 'HF_BATCH_TOO_LARGE') return { excess };
-    return unchanged(
-      selection,
-      describeFailures(blame(writes, error), this.#statement.readable),
-      !error.retryable,
-    );
+    if (error.code === 'HF_BATCH_TOO_LARGE' && (mustBeAtomic || writes.length > 1))
+      return { excess: error.detail ?? error.message };
+    return unchanged(revision, blame(writes, error), readable);
   }
 
   /** Finishes an attempt that an earlier request has begun, or finds its result. */
-  async #repeat(
-    intent: SelectedRows,
-    attempt: number,
-    { returning }: PlannedStatement,
-  ): Promise<AttemptResult> {
+  async #repeat(intent: Intent, attempt: number, { returning }: PlannedStatement): Promise<AttemptResult> {
+    // A batch without rows has no outcome to find. Its cursor may be in use, so no other attempt may replace it.
+    if (intent.rowCount === 0 && intent.through !== undefined) return changedAll(0, intent.revision, []);
     let outcome = await this.#attempts?.find(attempt);
     if (outcome === undefined || countChanged(outcome) === undefined) {
       const selection = await this.#selectAt(intent);
@@ -334,11 +354,11 @@ export class AtomicChange {
   }
 
   /**
-   * An attempt that cannot be rebuilt may still be under way. A transaction that fails takes its idempotency key, in its range.
+   * An attempt that is given up may still be under way. A transaction that fails takes its idempotency key, in its range.
    *
    * @returns its outcome, if it has got there first
    */
-  async #abort({ lastKey }: SelectedRows, attempt: number): Promise<OperationRecord | undefined> {
+  async #abort({ lastKey }: Intent, attempt: number): Promise<OperationRecord | undefined> {
     if (lastKey === undefined) return undefined;
     const key = fromBase64(lastKey);
     const checks = [Condition.exists, Condition.absent].map((condition) => ({ key, condition }));
@@ -355,7 +375,7 @@ export class AtomicChange {
 
   /** The rows of the transaction of an earlier request. */
   async #prepareAgain(
-    intent: SelectedRows,
+    intent: Intent,
     { revision, keys }: OperationRecord,
     steps: number,
   ): Promise<readonly [Selection, Prepared]> {
@@ -373,17 +393,30 @@ export class AtomicChange {
     throw new HoldfastError('HF_COMPACTED', { detail, outcome: 'applied' });
   }
 
-  /** Undefined when the nodes no longer have its revision, or that of the attempt whose rows it selects from. */
-  async #selectAt(intent: SelectedRows): Promise<Selection | undefined> {
+  /**
+   * Undefined when the nodes no longer have its revision, or that of the attempt whose rows it selects from. The same holds if it
+   * has other rows now, as after an expiry: their transaction could go to a range that knows nothing of the first one.
+   */
+  async #selectAt(intent: Intent): Promise<Selection | undefined> {
     if (!intent.isNarrowed) this.#keys = undefined;
     else if (this.#keys === undefined) return undefined;
     try {
-      return await this.#statement.select(this.#keys, intent);
+      const wanted = { keys: this.#keys, through: readThrough(intent), rowsMax: ATOMIC_ROWS_MAX, at: intent };
+      const selection = await this.#statement.select(wanted);
+      // An error must not pass for other rows.
+      if (intent.lastKey !== undefined) await this.#prepare(selection);
+      const { rowCount, lastKey } = await this.#toIntent(selection);
+      if (rowCount === intent.rowCount && lastKey === intent.lastKey) return selection;
     } catch (error) {
       if (!hasCode(error, 'HF_COMPACTED')) throw error;
-      this.#keys = undefined;
-      return undefined;
     }
+    this.#keys = undefined;
+    return undefined;
+  }
+
+  /** The attempt reports the error, unless an earlier request has recorded another intent. */
+  #tryPrepare(selection: Selection): Promise<Prepared | Excess | undefined> {
+    return this.#prepare(selection).catch(() => undefined);
   }
 
   #prepare(selection: Selection): Promise<Prepared | Excess> {
@@ -392,25 +425,30 @@ export class AtomicChange {
   }
 
   async #build(selection: Selection): Promise<Prepared | Excess> {
+    const { pacing, permitWrite, mustBeAtomic } = this.#statement;
     if (selection.rows.length > ATOMIC_ROWS_MAX)
       return { excess: `it has more than ${ATOMIC_ROWS_MAX} rows` };
-    if (!selection.isWhole)
+    if (mustBeAtomic && selection.through !== undefined)
       return { excess: `the rows that it reads reach the limit of ${RESULT_CHARS_ENOUGH} characters` };
-    const { pacing, permitWrite } = this.#statement;
     const context = { pacing, permitWrite, checkDeadline: this.#checkDeadline };
     const writes: RowWrite[] = [];
     const failures: RowFailure[] = [];
-    let bytes = 0;
+    let [bytes, keysBytes] = [0, 0];
+    let fitsThrough: Uint8Array | undefined;
     for await (const one of buildWrites(selection.planned, selection.rows, context)) {
       if ('error' in one) failures.push(one);
       else if ((bytes += one.document.length) > TRANSACTION_BYTES_MAX)
-        return { excess: `its documents have more than ${TRANSACTION_BYTES_MAX} bytes` };
-      else writes.push(one);
+        return { excess: `its documents have more than ${TRANSACTION_BYTES_MAX} bytes`, fitsThrough };
+      else {
+        writes.push(one);
+        if ((keysBytes += one.key.length) <= KEYS_BYTES_MAX) fitsThrough = one.key;
+      }
     }
-    const keysBytes = writes.reduce((sum, { key }) => sum + key.length, 0);
     // A statement with a failed row sends nothing, so it stays atomic.
-    if (keysBytes > KEYS_BYTES_MAX && failures.length === 0)
-      return { excess: `its keys have ${keysBytes} bytes together, and the limit is ${KEYS_BYTES_MAX}` };
+    if (keysBytes > KEYS_BYTES_MAX && failures.length === 0) {
+      const excess = `its keys have ${keysBytes} bytes together, and the limit is ${KEYS_BYTES_MAX}`;
+      return { excess, fitsThrough };
+    }
     // Before the write, so that a statement whose result is too large changes nothing.
     return { writes, failures, rows: await this.#format(selection, writes, Number.MAX_SAFE_INTEGER) };
   }
@@ -483,6 +521,10 @@ export class AtomicChange {
   readonly #checkDeadline = (): void => {
     if (this.#leftMs <= 0) throw new HoldfastError('HF_DEADLINE_EXCEEDED');
   };
+}
+
+function readThrough({ through }: Intent): Uint8Array | undefined {
+  return through === undefined ? undefined : fromBase64(through);
 }
 
 /** All repetitions of a request must agree on this, so it depends on nothing else. */

@@ -10,27 +10,22 @@ import {
 } from '@holdfast/wire';
 import { type RowFailure, type RowWrite, toRowError } from '../change/row-writes.ts';
 import { isEvaluatedResult } from './evaluated-write.ts';
-import type { PageResult } from './statement-record.ts';
 import { type ChangedRows, FAILED_ROWS_MAX, type FailedRow, type GrantedRows } from './statement.ts';
 
-export interface ChangeResult extends PageResult {
+/** The outcome of one transaction, which every repetition of its request gets too. */
+export interface ChangeResult {
+  readonly revision: Revision;
+  readonly changes: ChangedRows;
+  /** Those of RETURNING. */
   readonly rows: readonly string[];
-  /** False when a repetition of the request could have another result. */
-  readonly isComplete: boolean;
 }
-
-export const NO_CHANGES: ChangedRows = { changed: 0, unknown: 0, failed: 0, failures: [], atomic: true };
 
 export function changedAll(changed: number, revision: number, rows: readonly string[]): ChangeResult {
-  return { revision: revision as Revision, changes: { ...NO_CHANGES, changed }, rows, isComplete: true };
-}
-
-export function unchanged(
-  { revision }: Pick<PageResult, 'revision'>,
-  counts: Partial<ChangedRows>,
-  isComplete: boolean,
-): ChangeResult {
-  return { revision, changes: { ...NO_CHANGES, ...counts }, rows: [], isComplete };
+  return {
+    revision: revision as Revision,
+    changes: { changed, failed: 0, failures: [], atomic: true },
+    rows,
+  };
 }
 
 /** An error that has occurred while the result of an applied statement was computed. */
@@ -70,19 +65,22 @@ export function blame(writes: readonly RowWrite[], cause: HoldfastError): readon
   return writes.map(({ key }) => ({ key, error }));
 }
 
-/** The members of a result that are about its failed rows. */
-export function describeFailures(
+/** The result of a transaction that has changed nothing, because of these rows if there are any. */
+export function unchanged(
+  revision: Revision,
   failures: readonly RowFailure[],
   readable: GrantedRows['keys'],
-): Pick<ChangedRows, 'failed' | 'failures'> {
+): ChangeResult {
+  const described = failures.slice(0, FAILED_ROWS_MAX).map(({ key, error }) => ({
+    key: formatKey(key),
+    code: error.code,
+    detail: error.detail ?? error.message,
+    ...(error.conflict && { conflict: describeConflict(error.conflict, readable) }),
+  }));
   return {
-    failed: failures.length,
-    failures: failures.slice(0, FAILED_ROWS_MAX).map(({ key, error }) => ({
-      key: formatKey(key),
-      code: error.code,
-      detail: error.detail ?? error.message,
-      ...(error.conflict && { conflict: describeConflict(error.conflict, readable) }),
-    })),
+    revision,
+    changes: { changed: 0, failed: failures.length, failures: described, atomic: true },
+    rows: [],
   };
 }
 

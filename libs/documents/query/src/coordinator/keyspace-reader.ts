@@ -8,6 +8,7 @@ import {
   type KeyedMutex,
   type KeyInterval,
   pureKernels,
+  type Random,
   type Revision,
   utf8,
 } from '@holdfast/io';
@@ -27,7 +28,7 @@ import { type ResultPosition, stringifyWithBytes } from './statement-cursor.ts';
 import { choosePageRows, type GrantedRows, type StatementRequest } from './statement.ts';
 import type { ReadStored, TransactionView } from './transaction-view.ts';
 import type { ReadAhead } from '../execute/run-sorter.ts';
-import type { PageAdmission } from './page-admission.ts';
+import type { BatchAdmission } from './batch-admission.ts';
 
 /** The request for one page of a statement, and what it runs on. */
 export interface RequestScope {
@@ -36,7 +37,9 @@ export interface RequestScope {
   readonly pacing: Pacing;
   readonly memory: GroupMemory;
   readonly retryMutex: KeyedMutex;
-  readonly pages: PageAdmission;
+  readonly batches: BatchAdmission;
+  /** Generates idempotency keys. Without it, only a request with a key can be repeated. */
+  readonly random?: Random | undefined;
   readonly schemas?: SchemaCatalog | undefined;
   readonly lookup?: GlobalLookup | undefined;
   /** Undefined inside a transaction, whose rows can change between two pages. */
@@ -56,6 +59,7 @@ export interface SelectOptions {
   readonly isAnalyzed?: boolean;
   readonly pause?: Pause | undefined;
   readonly ahead?: ReadAhead | undefined;
+  readonly readsMax?: PageResources['readsMax'];
   /** Default: that of the request. */
   readonly endsAtMs?: number;
 }
@@ -166,7 +170,8 @@ export class KeyspaceReader {
       answered: (result: OpResult): void => this.#answered(result),
     };
     const readAt: ReadAt = (revision) => ({ ...this.#readAt(revision, scope), consistency });
-    const whole = new SelectRun(asking, readAt, plan, toPageResources(scope, pause, options.ahead));
+    const resources = { ...toPageResources(scope, pause, options.ahead), readsMax: options.readsMax };
+    const whole = new SelectRun(asking, readAt, plan, resources);
     return {
       page: async (cursor, rowsMax, revision) => {
         const at = cursor?.revision ?? revision;

@@ -1,5 +1,15 @@
 import { ATOMIC_ROWS_MAX, CostError, isAmong, Pacer, STEPS_MAX } from '@holdfast/expression';
-import type { Clock, KeyedMutex, KeyInterval } from '@holdfast/io';
+import {
+  type Clock,
+  compareBytes,
+  EMPTY_BYTES,
+  formatKey,
+  fromBase64,
+  type KeyedMutex,
+  type KeyInterval,
+  keySuccessor,
+  type Random,
+} from '@holdfast/io';
 import { capture, createRetryMutex, revisionRefusal, type Transport } from '@holdfast/transport';
 import { Consistency, hasCode, HoldfastError } from '@holdfast/wire';
 import { type PinnedBindings, QueryRequestError } from '../bind/bindings.ts';
@@ -9,9 +19,9 @@ import { readFoundRows } from '../change/row-writes.ts';
 import { GroupMemory } from '../execute/group-memory.ts';
 import { classifyStatement } from '../language/parse-query.ts';
 import { QueryError } from '../language/query-error.ts';
-import { AtomicChange, type ChangingStatement, type SelectAgain, type Selection } from './atomic-change.ts';
-import { changePage, type FoundPage } from './change-page.ts';
-import { asApplied } from './change-result.ts';
+import { AtomicChange, type ChangingStatement, type Selection, type WantedRows } from './atomic-change.ts';
+import { BatchAdmission } from './batch-admission.ts';
+import { asApplied, type ChangeResult } from './change-result.ts';
 import { CompoundRun } from './compound-run.ts';
 import { type GlobalIndexes, GlobalLookup } from './global-lookup.ts';
 import type { Pause } from './group-checkpoint.ts';
@@ -22,6 +32,7 @@ import {
   readResultPage,
   remainingMs,
   type RequestScope,
+  type SelectOptions,
 } from './keyspace-reader.ts';
 import {
   bindCurrent,
@@ -41,17 +52,15 @@ import {
   type ResultPosition,
   type StatementCursor,
 } from './statement-cursor.ts';
-import { type SelectedRows, StatementRecord } from './statement-record.ts';
+import { generateStatementKey, type Intent, StatementRecord } from './statement-record.ts';
 import {
-  choosePageRows,
   type GrantedRows,
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
 } from './statement.ts';
-import { TransactionView } from './transaction-view.ts';
+import { restrictTo, TransactionView } from './transaction-view.ts';
 import type { ReadAhead } from '../execute/run-sorter.ts';
-import { PageAdmission } from './page-admission.ts';
 
 /** Executes statements on the nodes: each range processes its own rows, and the results are merged here. */
 export class QueryCoordinator implements StatementRunner {
@@ -66,19 +75,25 @@ export class QueryCoordinator implements StatementRunner {
   readonly #lookup: GlobalLookup | undefined;
   readonly #runs: SortedRuns;
   readonly #retryMutex: KeyedMutex;
-  readonly #pages: PageAdmission;
+  readonly #batches: BatchAdmission;
+  readonly #random: Random | undefined;
 
   /** @param indexes without them, a statement asks every range that can have its keys */
   constructor(
     transport: Transport,
     clock: Clock,
-    { indexes, schemas }: { readonly indexes?: GlobalIndexes; readonly schemas?: SchemaCatalog } = {},
+    {
+      indexes,
+      schemas,
+      random,
+    }: { readonly indexes?: GlobalIndexes; readonly schemas?: SchemaCatalog; readonly random?: Random } = {},
   ) {
+    this.#random = random;
     this.#schemas = schemas;
     this.#lookup = indexes && new GlobalLookup(transport, indexes);
     this.#runs = new SortedRuns(clock);
     this.#retryMutex = createRetryMutex(clock);
-    this.#pages = new PageAdmission(clock);
+    this.#batches = new BatchAdmission(clock);
     this.#transport = transport;
     this.#clock = clock;
     this.#pacer = Pacer.on(clock);
@@ -125,7 +140,8 @@ export class QueryCoordinator implements StatementRunner {
       ...(transaction === undefined && { lookup: this.#lookup, runs: this.#runs }),
       transaction,
       retryMutex: this.#retryMutex,
-      pages: this.#pages,
+      batches: this.#batches,
+      random: this.#random,
       request,
       endsAtMs,
       isAbandoned: ['select', 'join'].includes(parsed.parsed.statement.kind)
@@ -175,7 +191,7 @@ export class QueryCoordinator implements StatementRunner {
       const reader = new KeyspaceReader(scope, rows);
       await reader.confirm(0);
       const intent = await record.findIntent(reader.id, 0);
-      if (intent === undefined || !('pinned' in intent)) throw error;
+      if (intent === undefined) throw error;
       return bindPinned(request, intent.pinned, pacing);
     }
   }
@@ -191,8 +207,10 @@ const SMALL_UPDATE_BYTES = 64 * 1024;
 
 /** The share of its remaining time in which an atomic change must find all its rows. The rest is for the write, or for the error. */
 const ATOMIC_SEARCH_SHARE = 0.9;
-/** The share after which a page of separate writes stops searching, so that the rows that it has found can still be changed. */
-const PAGE_SEARCH_SHARE = 0.5;
+/** The share after which a batch stops searching, so that the rows that it has found can still be changed. */
+const BATCH_SEARCH_SHARE = 0.5;
+/** Rows and index entries after which a batch stops searching, once the ranges have answered. A repetition reads them again. */
+const BATCH_READS_MAX = 100_000;
 
 /** @throws HoldfastError `HF_BAD_REQUEST` when a change would select its rows from an old state, and so miss some. */
 function checkReadsLatest({ consistency = Consistency.strong, revision = 0 }: StatementRequest): void {
@@ -232,9 +250,9 @@ class StatementRun {
   readonly #reader: KeyspaceReader;
   readonly #pause: Pause | undefined;
   readonly #source: InsertSourceRun | undefined;
-  /** What a change has read after its first selection: see `StatementPage.reads`. */
-  #laterReads = 0;
-  /** The size of the largest selection. A page stays in memory while single rows of it are selected again. */
+  /** What a change has read: see `StatementPage.reads`. */
+  #reads = 0;
+  /** The size of the largest selection. The first one stays in memory while its rows are selected again. */
   #reservedChars = 0;
 
   constructor(scope: RequestScope, prepared: PreparedStatement, planned: PlannedStatement) {
@@ -263,15 +281,14 @@ class StatementRun {
     const refusal = revisionRefusal(this.#scope.request);
     if (refusal !== undefined) throw refusal;
     this.#reader.id = cursor?.keyspaceId ?? this.#reader.id;
-    if (kind !== 'select')
-      return this.#change(cursor, choosePageRows({ rowsMax: this.#scope.request.rowsMax }));
+    if (kind !== 'select') return this.#change(cursor?.after);
     const { consistency, revision = 0 } = this.#scope.request;
     const result = {
       plan: this.#planned.plan,
       pinned: this.#prepared.pinned,
       isAnalyzed: explain === 'analyze',
       read: (from: ResultPosition | undefined, rowsMax: number, ahead?: ReadAhead) =>
-        this.#select(this.#rows.keys, consistency, this.#scope.endsAtMs, ahead).page(from, rowsMax, revision),
+        this.#select(this.#rows.keys, { consistency, ahead }).page(from, rowsMax, revision),
     };
     return this.#toPage(await readResultPage(this.#scope, result, [this.#reader], cursor));
   }
@@ -286,142 +303,147 @@ class StatementRun {
     return this.#planned.mustBeAtomic === true || this.#scope.transaction !== undefined;
   }
 
-  /** False when each row is changed by itself, however few there are. */
+  /** False when the request is for a batch, however few rows there are. */
   get #mayBeAtomic(): boolean {
     return this.#scope.request.cursor === undefined && this.#scope.request.atomic !== false;
   }
 
-  /** The rows for one page of a change. If it may be atomic, the page has a position only because of its size. */
-  async #findChanged(cursor: StatementCursor | undefined, pageRows: number): Promise<SelectPage> {
-    if (!this.#mayBeAtomic) {
-      if (this.#mustBeAtomic) {
-        const detail = 'the statement is one transaction: it takes no cursor, and atomic cannot be false';
-        throw new HoldfastError('HF_BAD_REQUEST', { detail });
-      }
-      return this.#findSeparate(cursor, pageRows);
+  /** Commits a whole change, or its batch that begins after this key. */
+  async #change(after: Uint8Array | undefined): Promise<StatementPage> {
+    if (this.#mustBeAtomic && !this.#mayBeAtomic) {
+      const detail = 'the statement is one transaction: it takes no cursor, and atomic cannot be false';
+      throw new HoldfastError('HF_BAD_REQUEST', { detail });
     }
-    const rowsMax = this.#mustBeAtomic ? ATOMIC_ROWS_MAX : pageRows;
-    // Only a further row tells whether a full page has all of them.
-    const wanted = rowsMax > ATOMIC_ROWS_MAX ? rowsMax : rowsMax + 1;
-    const page = this.#checkInTime(await this.#find(undefined, wanted, ATOMIC_SEARCH_SHARE));
-    if (this.#mustBeAtomic || page.rows.length <= rowsMax) return page;
-    const position = { revision: page.revision, given: rowsMax, after: page.orders[rowsMax - 1] };
-    return { ...page, rows: page.rows.slice(0, rowsMax), position };
+    const select = (wanted: WantedRows): Promise<Selection> => this.#selectChanged(after, wanted);
+    const first = await select({});
+    const { batches, request } = this.#scope;
+    const write = (): Promise<StatementPage> => this.#write(first, select);
+    const waits = this.#isBatch(first.through) && first.rows.length > 0;
+    const page = await (waits ? batches.run(request.tenant, remainingMs(this.#scope), write) : write());
+    return { ...page, reads: this.#reads };
   }
 
-  /** The rows for one page of separate writes. @param revision see {@link #find} */
-  #findSeparate(
-    cursor: StatementCursor | undefined,
-    pageRows: number,
-    revision?: number,
-  ): Promise<SelectPage> {
-    return this.#find(cursor, pageRows, PAGE_SEARCH_SHARE, revision).catch((error: unknown) => {
-      if (!isLateError(error)) throw error;
-      return this.#find(cursor, pageRows, 1, revision);
-    });
+  #isBatch(through: Selection['through'] | Intent['through']): boolean {
+    return !this.#mustBeAtomic && (through !== undefined || !this.#mayBeAtomic);
   }
 
-  /**
-   * The page that an earlier request has begun. Rows that it has changed may no longer match, so only its revision has all
-   * that must be counted. When the nodes no longer have that revision, the page has the rows that match now.
-   */
-  async #findRepeated(
-    cursor: StatementCursor | undefined,
-    pageRows: number,
-    { revision, pinned }: SelectedRows,
-  ): Promise<FoundPage> {
-    await this.#planAt(pinned);
-    const exact = await this.#findSeparate(cursor && { ...cursor, revision }, pageRows, revision).catch(
-      (error: unknown) => {
-        if (!hasCode(error, 'HF_COMPACTED')) throw error;
-        return undefined;
-      },
-    );
-    const page = exact ?? (await this.#findSeparate(cursor, pageRows));
-    this.#laterReads += page.reads;
-    return { ...(await this.#toFoundPage(page)), ...(exact === undefined && { isUndercounted: true }) };
-  }
-
-  /** Whether a statement is atomic must not depend on time or load. @throws HoldfastError `HF_DEADLINE_EXCEEDED` */
-  #checkInTime(page: SelectPage): SelectPage {
-    if (page.isLate !== true) return page;
-    const optOut = this.#mustBeAtomic
-      ? ''
-      : ', or set atomic to false (--no-atomic) to change each row by itself';
-    const detail = `the statement has not found all its rows in time, so this request has changed none: use an index or a longer deadline${optOut}`;
-    // A retry in the rest of this deadline could only replace this error by one without advice.
-    const retryAfterMs = Math.max(1, Math.ceil(this.#scope.endsAtMs - this.#scope.clock.monotonicMs()));
-    throw new HoldfastError('HF_DEADLINE_EXCEEDED', { detail, outcome: 'not_applied', retryAfterMs });
-  }
-
-  async #change(cursor: StatementCursor | undefined, pageRows: number): Promise<StatementPage> {
-    const selected = await this.#findChanged(cursor, pageRows);
-    const first = await this.#toFoundPage(selected);
-    const write = (): Promise<StatementPage> => this.#write(first, selected.reads, cursor, pageRows);
-    if (first.rows.length <= ATOMIC_ROWS_MAX || this.#mustBeAtomic) return write();
-    return this.#scope.pages.run(this.#scope.request.tenant, remainingMs(this.#scope), write);
-  }
-
-  async #write(
-    first: FoundPage,
-    firstReads: number,
-    cursor: StatementCursor | undefined,
-    pageRows: number,
-  ): Promise<StatementPage> {
-    const statement = this.#toChangingStatement();
-    const { record, keyspaceId } = statement;
-    const atomic = new AtomicChange(statement, record?.ofStatement(keyspaceId));
-    const { intent, result: earlier } =
-      (await record?.begin(keyspaceId, await atomic.toRecorded(first))) ?? {};
-    const reads = (): number => firstReads + this.#laterReads;
-    if (earlier?.rows !== undefined) return { ...earlier, rows: earlier.rows, reads: reads() };
-    let outcome = await atomic.run(first, intent).catch((error: unknown) => {
-      throw earlier === undefined ? error : asApplied(error, earlier.changes.changed);
-    });
-    if ('excess' in outcome) {
-      if (this.#mustBeAtomic) throw this.#tooLarge(outcome.excess);
-      const isRepeated = intent !== undefined && 'revision' in intent;
-      const page = isRepeated ? await this.#findRepeated(cursor, pageRows, intent) : first;
-      outcome = await changePage(statement, page, isRepeated);
-    }
-    const { isComplete, ...result } = outcome;
-    if (isComplete && earlier === undefined) await record?.complete(keyspaceId, result);
-    return { ...result, reads: reads() };
-  }
-
-  #toChangingStatement(): ChangingStatement {
+  async #write(first: Selection, select: ChangingStatement['select']): Promise<StatementPage> {
+    const scope = this.#makeRepeatable(first);
     const { keyspace, keys, writable = keys, onDenied } = this.#rows;
-    return {
-      ...this.#scope,
-      record: openRecord(this.#scope, this.#rows, this.#prepared),
+    const [record, keyspaceId] = [openRecord(scope, this.#rows, this.#prepared), this.#keyspaceId];
+    const change = new AtomicChange({
+      ...scope,
+      attempts: record?.openAttempts(keyspaceId),
       mustBeAtomic: this.#mustBeAtomic,
+      mayBeAtomic: this.#mayBeAtomic,
       keyspace,
-      keyspaceId: this.#keyspaceId,
+      keyspaceId,
       readable: keys,
       permitWrite: (key) => {
         const isGranted = isAmong(key, writable);
         if (!isGranted) onDenied?.();
         return isGranted;
       },
-      select: (...wanted) => this.#selectAgain(...wanted),
+      select,
+    });
+    const attempt = await change.plan(first);
+    const { intent, result: earlier } = (await record?.begin(keyspaceId, attempt.intent)) ?? {};
+    if (earlier?.rows !== undefined) return { ...earlier, rows: earlier.rows };
+    const [result, last] = await change.run(attempt, intent).catch((error: unknown) => {
+      throw earlier === undefined ? error : asApplied(error, earlier.changes.changed);
+    });
+    const page = this.#isBatch(last.through) ? this.#toBatch(result, last) : result;
+    if (earlier === undefined) await record?.complete(keyspaceId, page);
+    return page;
+  }
+
+  /** Serves a caller that wants to repeat its request. Only a batch is worth the records of a generated key. */
+  #makeRepeatable({ through, revision }: Selection): RequestScope {
+    const { request, random } = this.#scope;
+    if (request.onRepeatable === undefined) return this.#scope;
+    const needsKey = request.idempotencyKey === undefined && this.#isBatch(through);
+    const keyed =
+      needsKey && random !== undefined ? { ...request, ...generateStatementKey(random) } : request;
+    const { idempotencyKey, idempotencyScope } = keyed;
+    if (idempotencyKey !== undefined)
+      request.onRepeatable({ idempotencyKey, idempotencyScope, repeatedSince: revision });
+    return { ...this.#scope, request: keyed };
+  }
+
+  /** The cursor names the records of the next batch, so it depends only on the intent, which all repetitions share. */
+  #toBatch(
+    result: ChangeResult,
+    { through, lastKey, pinned }: Intent,
+  ): ChangeResult & Pick<StatementPage, 'cursor'> {
+    const changes = { ...result.changes, atomic: false };
+    if (changes.failed > 0) return { ...result, changes };
+    const committed =
+      lastKey === undefined ? changes : { ...changes, through: formatKey(fromBase64(lastKey)) };
+    if (through === undefined) return { ...result, changes: committed };
+    const next = {
+      revision: 0,
+      given: 0,
+      after: fromBase64(through),
+      ...pinned,
+      keyspaceId: this.#keyspaceId,
+    };
+    return { ...result, changes: committed, cursor: encodeStatementCursor(this.#scope.request, next) };
+  }
+
+  /**
+   * The rows for one transaction. Batches proceed in key order, also through an index, and no statement changes a key. So each batch
+   * can read the latest state without meeting a row that an earlier one has changed.
+   */
+  async #selectChanged(after: Uint8Array | undefined, wanted: WantedRows): Promise<Selection> {
+    const { request, clock, endsAtMs, memory, pacing } = this.#scope;
+    const { through: bound, at } = wanted;
+    const interval = bound && { start: EMPTY_BYTES, end: keySuccessor(bound) };
+    const { keys } = restrictTo(interval, { ...this.#rows, keys: wanted.keys ?? this.#rows.keys });
+    if (at !== undefined) await this.#planAt(at.pinned);
+    const revision = at?.revision ?? request.revision ?? 0;
+    const limit = this.#mustBeAtomic ? undefined : (wanted.rowsMax ?? request.rowsMax);
+    const rowsMax = Math.min(limit ?? ATOMIC_ROWS_MAX, ATOMIC_ROWS_MAX);
+    const isBatch = this.#isBatch(bound);
+    // Only a further row tells whether a full page has all of them.
+    const search = (share: number): Promise<SelectPage> =>
+      this.#select(keys, {
+        // A change must not take a weak default from its keyspace.
+        consistency: Consistency.strong,
+        endsAtMs: endsAtMs - (1 - share) * (endsAtMs - clock.monotonicMs()),
+        readsMax: isBatch ? BATCH_READS_MAX : undefined,
+      }).page(after && { revision, given: 0, after }, rowsMax + 1, revision);
+    const page = isBatch
+      ? await search(BATCH_SEARCH_SHARE).catch((error: unknown) => {
+          if (!isLateError(error)) throw error;
+          return search(1);
+        })
+      : this.#checkInTime(await search(ATOMIC_SEARCH_SHARE));
+    this.#reads += page.reads;
+    const isCut = !this.#mustBeAtomic && page.rows.length > rowsMax;
+    const results = isCut ? page.rows.slice(0, rowsMax) : page.rows;
+    const chars = results.reduce((sum, { length }) => sum + length, 0);
+    this.#reservedChars = Math.max(this.#reservedChars, chars);
+    memory.resize(this, UPDATE_COPIES * this.#reservedChars, SMALL_UPDATE_BYTES);
+    const end = isCut ? page.orders[rowsMax - 1] : page.position?.after;
+    return {
+      planned: this.#planned,
+      pinned: this.#prepared.pinned,
+      revision: page.revision,
+      rows: await readFoundRows(this.#planned, results, pacing),
+      orders: page.orders,
+      // A search in an index can stop beyond the interval.
+      through: end === undefined || (bound !== undefined && compareBytes(end, bound) > 0) ? bound : end,
     };
   }
 
-  #tooLarge(excess: string): HoldfastError {
-    const subject = this.#scope.transaction
-      ? 'a statement inside a transaction'
-      : 'an INSERT, or a change with LIMIT or RETURNING,';
-    const detail = `${subject} must fit into one transaction, but ${excess}; change fewer rows at once`;
-    return new HoldfastError('HF_QUERY_TOO_LARGE', { detail });
-  }
-
-  /** See {@link SelectAgain}. */
-  async #selectAgain(...[keys, at]: Parameters<SelectAgain>): Promise<Selection> {
-    if (at !== undefined) await this.#planAt(at.pinned);
-    const run = this.#select(keys ?? this.#rows.keys, Consistency.strong);
-    const page = await run.page(undefined, ATOMIC_ROWS_MAX + 1, at?.revision ?? 0);
-    this.#laterReads += page.reads;
-    return this.#toSelection(this.#checkInTime(page), page.position === undefined);
+  /** Whether a statement is atomic must not depend on time or load. @throws HoldfastError `HF_DEADLINE_EXCEEDED` */
+  #checkInTime(page: SelectPage): SelectPage {
+    if (page.isLate !== true) return page;
+    const optOut = this.#mustBeAtomic ? '' : ', or set atomic to false (--no-atomic) to search in batches';
+    const detail = `the statement has not found all its rows in time, so this request has changed none: use an index or a longer deadline${optOut}`;
+    // A retry in the rest of this deadline could only replace this error by one without advice.
+    const retryAfterMs = Math.max(1, Math.ceil(this.#scope.endsAtMs - this.#scope.clock.monotonicMs()));
+    throw new HoldfastError('HF_DEADLINE_EXCEEDED', { detail, outcome: 'not_applied', retryAfterMs });
   }
 
   async #planAt(pinned: PinnedBindings): Promise<void> {
@@ -432,80 +454,21 @@ class StatementRun {
     pacing.charge(this.#planned.plan.steps);
   }
 
-  async #toFoundPage(page: SelectPage): Promise<FoundPage> {
-    const { cursor } = this.#toPage(page);
-    return { ...(await this.#toSelection(page, cursor === undefined && this.#mayBeAtomic)), cursor };
-  }
-
-  async #toSelection({ rows: results, orders, revision }: SelectPage, isWhole: boolean): Promise<Selection> {
-    const chars = results.reduce((sum, { length }) => sum + length, 0);
-    this.#reservedChars = Math.max(this.#reservedChars, chars);
-    this.#scope.memory.resize(this, UPDATE_COPIES * this.#reservedChars, SMALL_UPDATE_BYTES);
-    const rows = await readFoundRows(this.#planned, results, this.#scope.pacing);
-    return { planned: this.#planned, pinned: this.#prepared.pinned, revision, rows, orders, isWhole };
-  }
-
-  /**
-   * The rows of a change.
-   *
-   * @param share of the time until the deadline
-   * @param revision the only one at which the rows may be read; 0 for any
-   */
-  async #find(
-    cursor: ResultPosition | undefined,
-    pageRows: number,
-    share = 1,
-    revision = this.#scope.request.revision ?? 0,
-  ): Promise<SelectPage> {
-    const spareMs = (1 - share) * (this.#scope.endsAtMs - this.#scope.clock.monotonicMs());
-    // A change must not take a weak default from its keyspace.
-    const run = this.#select(this.#rows.keys, Consistency.strong, this.#scope.endsAtMs - spareMs);
-    try {
-      return await run.page(cursor, pageRows, revision);
-    } catch (error) {
-      const isCompacted = hasCode(error, 'HF_COMPACTED');
-      if (!isCompacted || cursor === undefined || revision !== 0) throw error;
-      // A change proceeds in key order, so it has not touched the rows after its cursor. It can finish at a later revision.
-      return run.page({ ...cursor, revision: 0 }, pageRows, 0);
-    }
-  }
-
-  #select(
-    keys: readonly KeyInterval[] | undefined,
-    consistency: Consistency | undefined,
-    endsAtMs = this.#scope.endsAtMs,
-    ahead?: ReadAhead,
-  ): Pick<SelectRun, 'page'> {
+  #select(keys: readonly KeyInterval[] | undefined, options: SelectOptions): Pick<SelectRun, 'page'> {
     const source = this.#source;
     if (source !== undefined) {
       return {
         page: async (cursor, rowsMax, wanted) => {
           const { planned, revision, reads } = await source.load(this.#prepared, wanted);
           this.#planned = planned;
-          this.#laterReads += reads;
-          const run = this.#reader.select(
-            { plan: planned.plan, keys },
-            {
-              consistency,
-              endsAtMs,
-            },
-          );
-          return run.page(cursor, rowsMax, revision);
+          this.#reads += reads;
+          return this.#reader.select({ plan: planned.plan, keys }, options).page(cursor, rowsMax, revision);
         },
       };
     }
     const [{ explain }, { plan, kind }] = [this.#prepared.parsed, this.#planned];
     const pause = kind === 'select' && explain === 'no' ? this.#pause : undefined;
-    return this.#reader.select(
-      { plan, keys },
-      {
-        consistency,
-        isAnalyzed: explain === 'analyze',
-        pause,
-        ahead,
-        endsAtMs,
-      },
-    );
+    return this.#reader.select({ plan, keys }, { ...options, isAnalyzed: explain === 'analyze', pause });
   }
 
   async #explain(): Promise<StatementPage> {

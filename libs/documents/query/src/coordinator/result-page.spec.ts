@@ -19,6 +19,17 @@ function createCluster(): MemoryCluster {
 
 const toNumbers = (result: readonly Record<string, unknown>[]): unknown[] => result.map(({ n }) => n);
 
+it('ends a batch of a change after its reads, and continues where it has stopped', async () => {
+  const cluster = createCluster();
+  // Each request counts as a hundred reads.
+  cluster.readsMax = 2;
+  const text = 'DELETE FROM k WHERE n < 0';
+  const { cursor, changes } = await cluster.page(text, { atomic: false });
+  expect([changes?.changed, cursor === undefined, cluster.reads < ROWS]).toEqual([0, false, true]);
+  expect((await cluster.page(text, { cursor })).cursor).toBeUndefined();
+  expect(cluster.reads).toBeLessThan(1.01 * ROWS);
+});
+
 describe('a sorted result of several pages', () => {
   it.each([
     [SORT, 1, 0, ROWS],

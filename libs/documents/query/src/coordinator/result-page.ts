@@ -34,7 +34,7 @@ export interface SelectPage {
   readonly revision: Revision;
   /** Undefined after the last page. */
   readonly position: ResultPosition | undefined;
-  /** The deadline has ended the page, and not its size. */
+  /** The deadline or `readsMax` has ended the page, and not its size. */
   readonly isLate?: boolean;
   readonly plan: PlanStep | undefined;
   /** See `StatementPage.reads`. */
@@ -53,6 +53,8 @@ export interface PageResources {
   readonly pause?: Pause | undefined;
   /** If set, a sorted or grouped page can have the rows of later pages too. Never inside a transaction. */
   readonly ahead?: ReadAhead | undefined;
+  /** For rows in key order: after so many reads, the page ends at the next position from which it can be continued. */
+  readonly readsMax?: number | undefined;
 }
 
 export function isLateError(error: unknown): boolean {
@@ -198,7 +200,11 @@ export class ResultPage implements PlaceLog {
   }
 
   asks({ resume }: PlaceRequest): void {
-    this.#resumedAfter = resume?.position.key ?? this.#resumedAfter;
+    if (resume === undefined) return;
+    this.#resumedAfter = resume.position.key;
+    const hasAdvanced = compareBytes(resume.position.key, this.#after ?? EMPTY_BYTES) > 0;
+    if (hasAdvanced && this.#reads >= (this.#resources.readsMax ?? Number.POSITIVE_INFINITY))
+      throw new HoldfastError('HF_DEADLINE_EXCEEDED');
   }
 
   answered(place: RangeSource, { cost, rows, groups, plan, warning }: PageAnswer): void {

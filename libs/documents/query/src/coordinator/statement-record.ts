@@ -7,10 +7,12 @@ import {
   equalBytes,
   type KeyspaceId,
   pureKernels,
+  type Random,
   utf8,
 } from '@holdfast/io';
 import {
   execute,
+  type Idempotency,
   mayHaveNextAttempt,
   type Operation,
   toAttemptKey,
@@ -32,7 +34,7 @@ import type { ChangedRows, GrantedRows, StatementPage, StatementRequest } from '
 // last row. Both check a key that consists of this prefix and the digest of the statement, so a range rejects another
 // request under the same idempotency key as it does for any write. Each page has two more such transactions: one marks its
 // beginning, and the other keeps its result in the keys that it checks, which are the only free-form part of a record.
-// The beginning has the intent of the first attempt, and an atomic statement records that of each further one: see ADR 0106.
+// The beginning has the intent of the first attempt, and each further attempt records its own: see ADR 0106 and ADR 0143.
 const PREFIX = utf8('\0\0statement/');
 
 /** Longest wait for the other ranges, in milliseconds. A statement does not fail because a range that it does not use is down. */
@@ -48,22 +50,19 @@ export type PageResult = Pick<StatementPage, 'revision' | 'cursor'> & {
   readonly rows?: readonly string[] | undefined;
 };
 
-/** What a repetition needs to select the same rows again. */
-export interface SelectedRows {
+/** An attempt to commit one transaction, which follows from the statement, its cursor and these fields. */
+export interface Intent {
   /** The rows are selected at this revision. */
   readonly revision: number;
   readonly pinned: PinnedBindings;
   /** They are selected among the rows of the previous attempt, and not among all. */
   readonly isNarrowed: boolean;
-  /** The greatest key that an atomic attempt writes, in base64url. Its range records the outcome. */
+  /** The last key of the interval of the batch, in base64url. Undefined: the statement ends with this transaction. */
+  readonly through?: string | undefined;
+  readonly rowCount: number;
+  /** The greatest key that the attempt writes, in base64url. Its range records the outcome. */
   readonly lastKey?: string | undefined;
 }
-
-/**
- * How the rows of a page are changed. In an atomic attempt, the transaction follows from the statement and its selection.
- * Separate writes use the selection of the first attempt, so the intent of a later one has none.
- */
-export type Intent = { readonly isAtomic: false } | (SelectedRows & { readonly isAtomic: boolean });
 
 /** The attempts to commit one transaction, as all repetitions of a request see them. */
 export interface AttemptRecords {
@@ -71,11 +70,8 @@ export interface AttemptRecords {
   key(attempt: number): Uint8Array;
   /** Its outcome; undefined when it has none so far. */
   find(attempt: number): Promise<OperationRecord | undefined>;
-  /**
-   * Records its intent, and returns the one that an earlier request has recorded, which then holds instead. A fixed row needs no
-   * intents: all attempts go to its range, which accepts one request for each key.
-   */
-  readonly propose?: (attempt: number, intent: Intent) => Promise<Intent | undefined>;
+  /** Records its intent, and returns the one that an earlier request has recorded, which then holds instead. */
+  propose(attempt: number, intent: Intent): Promise<Intent | undefined>;
 }
 
 /** Returns the record of an idempotency key; undefined when there is none. */
@@ -106,6 +102,12 @@ export async function findOperation(
     payload: EMPTY_BYTES,
     keys: record.keys.map((touched) => ({ ...touched, key: EMPTY_BYTES })),
   };
+}
+
+/** An idempotency key for one request and its repetitions. */
+export function generateStatementKey(random: Random): Idempotency {
+  const digits = Array.from({ length: 4 }, () => random.nextU32().toString(36));
+  return { idempotencyKey: utf8(`query-${digits.join('')}`), idempotencyScope: 'long-call' };
 }
 
 /** The records of a statement with an idempotency key. */
@@ -142,24 +144,13 @@ export class StatementRecord {
     this.#statementKey = concatBytes([PREFIX, digest]);
   }
 
-  /** For the transaction of all rows. */
-  ofStatement(keyspaceId: number): AttemptRecords {
+  openAttempts(keyspaceId: number): AttemptRecords {
+    const key = (attempt: number): Uint8Array => this.#pageKey('attempt', keyspaceId, attempt);
     return {
-      ...this.#toAttempts((attempt) => this.#pageKey('attempt', keyspaceId, attempt)),
+      key,
+      find: (attempt) => this.#find(key(attempt), this.#leftMs()),
       propose: (attempt, intent) => this.#propose(keyspaceId, attempt, intent),
     };
-  }
-
-  /** For the transaction of one row. They do not depend on the page, because a repetition can have the row in another one. */
-  ofRow(key: Uint8Array): AttemptRecords {
-    const { length } = this.#idempotencyKey;
-    return this.#toAttempts((attempt) =>
-      derivedKey('row', [this.#statementKey, utf8(`${attempt}/${length}/`), this.#idempotencyKey, key]),
-    );
-  }
-
-  #toAttempts(key: AttemptRecords['key']): AttemptRecords {
-    return { key, find: (attempt) => this.#find(key(attempt), this.#leftMs()) };
   }
 
   /**
@@ -197,7 +188,7 @@ export class StatementRecord {
   async #propose(keyspaceId: number, attempt: number, intent: Intent): Promise<Intent | undefined> {
     const idempotencyKey = this.#pageKey('page', keyspaceId, attempt);
     try {
-      const keys = 'revision' in intent ? this.#keysFor(utf8(JSON.stringify(intent))) : undefined;
+      const keys = this.#keysFor(utf8(JSON.stringify(intent)));
       return (await this.#write(idempotencyKey, keys)) ? intent : undefined;
     } catch (error) {
       if (!hasCode(error, 'HF_IDEMPOTENCY_MISMATCH')) throw error;
@@ -210,9 +201,7 @@ export class StatementRecord {
   /** Undefined if no request has begun this attempt. */
   async findIntent(keyspaceId: number, attempt: number): Promise<Intent | undefined> {
     const record = await this.#find(this.#pageKey('page', keyspaceId, attempt), this.#leftMs());
-    if (record === undefined) return undefined;
-    const json = this.#jsonIn(record);
-    return json === '' ? { isAtomic: false } : (JSON.parse(json) as Intent);
+    return record && (JSON.parse(this.#jsonIn(record)) as Intent);
   }
 
   /** Call this after the last row of a page. A failure is not reported, because the caller needs the counts. */
@@ -306,14 +295,14 @@ function statementKeyIn({ kind, keys }: OperationRecord): Uint8Array | undefined
 }
 
 function derivedKey(
-  purpose: 'row' | 'page' | 'attempt' | 'result' | 'end',
+  purpose: 'page' | 'attempt' | 'result' | 'end',
   parts: readonly Uint8Array[],
 ): Uint8Array {
   return utf8(`query-${purpose}-${base64Url(pureKernels.sha256(concatBytes(parts)))}`);
 }
 
 /** @throws anything but a HoldfastError */
-export function ignoreFailure(error: unknown): undefined {
+function ignoreFailure(error: unknown): undefined {
   if (!(error instanceof HoldfastError)) throw error;
   return undefined;
 }

@@ -19,14 +19,14 @@ export interface StatementRequest {
   readonly cursor?: string | undefined;
   /**
    * Rows per page; the default is also the maximum: {@link STATEMENT_ROWS_MAX}. A page can have fewer rows, or none,
-   * and still have a cursor.
+   * and still have a cursor. A batch of an UPDATE or DELETE has at most 500.
    */
   readonly rowsMax?: number | undefined;
   /** For callers that pass on rows immediately: without `rowsMax`, a page of a SELECT has up to 50,000 rows. */
   readonly isStreamed?: boolean | undefined;
   /**
-   * False: an UPDATE or DELETE changes each row by itself, and its search can continue over any number of pages. By default, one
-   * that has not found all rows of its first page in time fails with `HF_DEADLINE_EXCEEDED` and changes nothing.
+   * False: an UPDATE or DELETE need not be one transaction, so its search can continue over any number of batches. By default, one
+   * that has not found all rows of its first batch in time fails with `HF_DEADLINE_EXCEEDED` and changes nothing.
    */
   readonly atomic?: false | undefined;
   /** Default strong. */
@@ -48,6 +48,8 @@ export interface StatementRequest {
   /** See `Operation.repeatedSince`. */
   readonly repeatedSince?: number | undefined;
   readonly idempotencyScope?: IdempotencyScope | undefined;
+  /** Called before a change can have an effect, if the request can be repeated safely with these fields. */
+  readonly onRepeatable?: ((repetition: Repetition) => void) | undefined;
   readonly tenant?: number | undefined;
   /** As for an operation. */
   readonly meter?: WriteMeter | undefined;
@@ -68,6 +70,9 @@ export interface StatementRequest {
    */
   readonly permitAdmin?: ((keyspace: string) => string | KeyspaceId) | undefined;
 }
+
+/** The fields that make a request a repetition of an earlier one, whose idempotency key may have been generated. */
+export type Repetition = Pick<StatementRequest, 'idempotencyKey' | 'idempotencyScope' | 'repeatedSince'>;
 
 /** What a statement needs to know of its transaction. */
 export interface TransactionState {
@@ -133,52 +138,31 @@ export interface FailedRow {
   readonly conflict?: { readonly index: string; readonly keyspace: string; readonly key?: string };
 }
 
-/** The result of INSERT, UPDATE or DELETE for the rows of one page. */
+/** The result of INSERT, UPDATE or DELETE for the rows of one batch, or of several. */
 export interface ChangedRows {
   readonly changed: number;
-  /** Rows without a response. They may have been changed. */
-  readonly unknown: number;
-  /** Rows that matched the condition and could not be changed. */
+  /** Rows that matched the condition and could not be changed. Their batch has changed nothing, and has ended the statement. */
   readonly failed: number;
   /** The first 10 failures. */
   readonly failures: readonly FailedRow[];
-  /**
-   * The whole statement was one transaction, so it has changed all of its rows or none. After a failure, `changed` is 0, and
-   * `failed` counts the rows that have caused it. False: each row was changed by itself.
-   */
+  /** The whole statement was one transaction, so it has changed all of its rows or none. False: each batch was one. */
   readonly atomic: boolean;
-  /**
-   * An interrupted page was retried after the retention of its revision. Each row is still changed once, but `changed` lacks
-   * those that earlier requests have changed and that no longer match. Absent if the counts are exact.
-   */
-  readonly undercounted?: true;
+  /** For batches: the greatest key that they have committed. They proceed in key order, and have changed no row after it. */
+  readonly through?: string | undefined;
 }
 
 /** Most rows whose failure the result of an UPDATE or a DELETE explains. All are counted. */
 export const FAILED_ROWS_MAX = 10;
 
-/** Adds the results of two pages. */
-export function sumOfChanges(before: ChangedRows | undefined, page: ChangedRows): ChangedRows {
-  if (before === undefined) return page;
-  return {
-    changed: before.changed + page.changed,
-    unknown: before.unknown + page.unknown,
-    failed: before.failed + page.failed,
-    failures: [...before.failures, ...page.failures].slice(0, FAILED_ROWS_MAX),
-    atomic: false,
-    ...((before.undercounted ?? page.undercounted) && { undercounted: true }),
-  };
-}
-
-/** False only if the statement has certainly changed no row. */
-export function mayHaveChanged({ changed, unknown, undercounted }: ChangedRows): boolean {
-  return changed + unknown > 0 || undercounted === true;
+/** Adds the result of a batch to that of the earlier ones, in which no row has failed. */
+export function sumOfChanges(before: ChangedRows | undefined, batch: ChangedRows): ChangedRows {
+  return before === undefined ? batch : { ...before, ...batch, changed: before.changed + batch.changed };
 }
 
 export interface StatementPage {
   /** JSON objects. For a change: those of RETURNING. */
   readonly rows: readonly string[];
-  /** The revision that all pages of a query show. For an atomic change of rows: that of its writes. */
+  /** The revision that all pages of a query show. For a change of rows: that of its writes. */
   readonly revision: Revision;
   /** The cursor for the next page; undefined on the last one. */
   readonly cursor?: string | undefined;

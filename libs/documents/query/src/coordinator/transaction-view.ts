@@ -181,7 +181,8 @@ export class TransactionView {
   }
 }
 
-function restrictTo(interval: KeyInterval | undefined, rows: GrantedRows): GrantedRows {
+/** The part of the rows in an interval, whose empty end is that of the keyspace. */
+export function restrictTo(interval: KeyInterval | undefined, rows: GrantedRows): GrantedRows {
   if (interval === undefined) return rows;
   const close = ({ start, end }: KeyInterval): KeyInterval => ({
     start,

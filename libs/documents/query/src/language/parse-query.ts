@@ -69,6 +69,13 @@ export function classifyStatement(text: string): 'read' | 'explain' | 'write' | 
   }
 }
 
+/** Whether the first word is that of a statement that can have batches. */
+export function isUpdateOrDelete(text: string): boolean {
+  if (classifyStatement(text) !== 'write') return false;
+  const tokens = new TokenStream(text);
+  return tokens.isWord('UPDATE') || tokens.isWord('DELETE');
+}
+
 /** An item of ORDER BY, GROUP BY or DISTINCT ON. */
 interface Sortable {
   readonly expression: Syntax;

@@ -46,7 +46,7 @@ describe('INSERT', () => {
       ['Bern'],
     );
     const { revision, ...changes } = await within(query.changes());
-    expect(changes).toEqual({ changed: 2, failed: 0, unknown: 0, failures: [], atomic: true });
+    expect(changes).toEqual({ changed: 2, failed: 0, failures: [], atomic: true });
     expect(await within(query.all())).toEqual([
       { _key: 'z', n: 2, _revision: revision },
       { _key: 'a', n: null, _revision: revision },
@@ -175,7 +175,45 @@ describe('UPDATE and DELETE', () => {
     const { failures, ...counts } = await change('UPDATE failing SET u = 1 WHERE TRUE');
     expect([counts, failures[0]]).toMatchObject([{ changed: 0, atomic: true }, { code: 'HF_NOT_UNIQUE' }]);
     expect(await contents('failing')).toEqual(rows);
-    expect(await change(text, [], { pageSize: 2 })).toMatchObject({ changed: 2, failed: 1, atomic: false });
+  });
+
+  it('stop at the batch of a row that fails, and say how far they have come', async () => {
+    await create('stopped', { a: { n: 1 }, b: { n: 1 }, c: { n: 1 }, d: { n: 'two' }, z: { n: 1 } });
+    const query = client.query('UPDATE stopped SET n = n + 1 WHERE TRUE', [], { pageSize: 2 });
+    expect(await failure(query.all())).toMatchObject({
+      outcome: 'unknown',
+      detail: expect.stringContaining('2 rows were changed up to the key "b"') as unknown,
+      changes: { changed: 2, failed: 1, failures: [{ key: 'd' }], atomic: false, through: 'b' },
+    });
+    expect((await all('SELECT n FROM stopped')).map(({ n }) => n)).toEqual([2, 2, 1, 'two', 1]);
+  });
+
+  it.each([false, true])('change a row once that moves ahead in their index (global: %s)', async (global) => {
+    const name = `moving_${global}`;
+    await create(
+      name,
+      numbered(200, (n) => ({ n: n % 20 === 0 ? 200 - n : -1 })),
+    );
+    await within(client.indexes.create(name, 'by_n', ['n'], { global }));
+    while ((await within(client.indexes.describe(name, 'by_n'))).state !== 'ready') await cluster.pass(100);
+    const text = `UPDATE ${name} SET n = n + 1000 WHERE n BETWEEN 0 AND 9000`;
+    expect(JSON.stringify(await within(client.query(`EXPLAIN ${text}`).plan()))).toContain('by_n');
+    expect(await change(text, [], { pageSize: 3 })).toMatchObject({ changed: 10, atomic: false });
+    expect(await all(`SELECT _key FROM ${name} WHERE n BETWEEN 1000 AND 1200`)).toHaveLength(10);
+  });
+
+  it.each([
+    ['new documents', 4, 'k', 'x'.repeat(800_000)],
+    ['keys', 80, 'k'.repeat(4000), ''],
+  ])('divide rows whose %s are too large for one transaction', async (_, count, prefix, pad) => {
+    const name = `wide_${count}`;
+    await create(
+      name,
+      Object.fromEntries(Array.from({ length: count }, (_row, i) => [prefix + i, { n: 0 }])),
+    );
+    const changes = await change(`UPDATE ${name} SET n = n + 1, pad = $1 WHERE TRUE`, [pad]);
+    expect(changes).toMatchObject({ changed: count, atomic: false });
+    expect(await all(`SELECT DISTINCT _revision FROM ${name} WHERE n = 1`)).toHaveLength(2);
   });
 
   it('are atomic up to 500 rows, and beyond that only refuse RETURNING', async () => {
@@ -263,7 +301,7 @@ describe('a repetition with the same idempotency key', () => {
   async function holdWrite(given: StatementRequest): Promise<() => Promise<StatementPage>> {
     const [held, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const submit = (operation: Operation, sink: OpSink, tag: number): undefined => {
-      if (/^query-(row|attempt)-/.test(decodeUtf8(operation.idempotencyKey ?? utf8('')) ?? '')) {
+      if (decodeUtf8(operation.idempotencyKey ?? utf8(''))?.startsWith('query-attempt-') === true) {
         held.resolve();
         void released.promise.then(() => client.submit(operation, sink, tag));
       } else client.submit(operation, sink, tag);
@@ -314,14 +352,13 @@ describe('a repetition with the same idempotency key', () => {
 
   it.each([
     { writes: 2, size: 6, options: { atomic: false } },
-    { writes: 5, size: 6, options: { atomic: false } },
-    { writes: 8, size: 6, options: { atomic: false } },
-    { writes: 9, size: 10, options: { rowsMax: 4 } },
-    { writes: 400, size: 600, options: {} },
+    { writes: 3, size: 6, options: { atomic: false } },
+    { writes: 4, size: 10, options: { rowsMax: 4 } },
+    { writes: 3, size: 600, options: {} },
   ] as const)(
     'counts rows that no longer match: $writes writes, $size rows',
     async ({ writes, size, options }) => {
-      const name = `recounted_${writes}`;
+      const name = `recounted_${writes}_${size}`;
       await create(
         name,
         numbered(size, () => ({ n: 0 })),
@@ -331,8 +368,7 @@ describe('a repetition with the same idempotency key', () => {
       const pageSize = 'rowsMax' in options ? options.rowsMax : undefined;
       const atomic = 'atomic' in options ? options.atomic : undefined;
       const changes = await change(text, [], { idempotencyKey: text, pageSize, atomic });
-      expect(changes).toMatchObject({ changed: size, unknown: 0, failed: 0 });
-      expect(changes.undercounted).toBeUndefined();
+      expect(changes).toMatchObject({ changed: size, failed: 0 });
       expect(await all(`SELECT _key FROM ${name} WHERE n = 1`)).toHaveLength(size);
     },
   );
@@ -342,38 +378,71 @@ describe('a repetition with the same idempotency key', () => {
     const text = 'UPDATE contended SET done = TRUE WHERE done IS NULL';
     await interrupt(text, 2, { atomic: false });
     await change('UPDATE contended SET n = 1 WHERE TRUE');
-    await interrupt(text, 3, { atomic: false });
+    await interrupt(text, 4, { atomic: false });
     expect(await contents('contended')).toEqual({ a: { n: 1, done: true } });
     expect(await change(text, [], { idempotencyKey: text, atomic: false })).toMatchObject({ changed: 1 });
   });
 
-  it('says that it counts too few rows after the revision of an interrupted request has gone', async () => {
+  it('counts exactly after the revision of an interrupted batch has gone', async () => {
     await within(client.keyspaces.create('forgotten', { retentionMs: 1_000 }));
     const rows = client.keyspace('forgotten');
-    // Each request is interrupted after two of its six rows.
-    const cases = [
-      { action: 'SET n = 1', where: 'n = 0', pageSize: 6, changed: 4 },
-      { action: 'SET n = 1', where: 'n = 0', pageSize: 3, changed: 4 },
-      { action: 'SET n = n + 1', where: 'TRUE', pageSize: 6, changed: 6 },
-      { action: 'SET m = n REMOVE n', where: 'TRUE', pageSize: 6, changed: 6 },
-    ].map((one, part) => ({
-      ...one,
-      text: `UPDATE forgotten ${one.action} WHERE part = ${part} AND ${one.where}`,
-    }));
-    for (const [part, { text, pageSize }] of cases.entries()) {
+    // The first batch is interrupted before or after its commit.
+    const texts = [2, 3].flatMap((writes) =>
+      ['n = 0', 'n >= 0'].map((where, i) => ({
+        writes,
+        part: 2 * writes + i,
+        text: `UPDATE forgotten SET n = n + 1 WHERE part = ${2 * writes + i} AND ${where}`,
+      })),
+    );
+    for (const { writes, part, text } of texts) {
       await within(
         rows.setMany(Array.from({ length: 6 }, (_, i) => [`${part}/${i}`, { part, n: 0 }] as const)),
       );
-      await interrupt(text, 4, { atomic: false, rowsMax: pageSize });
+      await interrupt(text, writes, { rowsMax: 4 });
     }
     for (let i = 0; i < 12; i++) {
       await cluster.pass(60_000);
       await within(rows.set('other', {}));
     }
-    for (const { text, pageSize, changed } of cases) {
-      const changes = await change(text, [], { idempotencyKey: text, atomic: false, pageSize });
-      expect(changes, text).toMatchObject({ changed, unknown: 0, failed: 0, undercounted: true });
-    }
+    for (const { text } of texts)
+      expect(await change(text, [], { idempotencyKey: text, pageSize: 3 }), text).toMatchObject({
+        changed: 6,
+      });
+    expect(await all('SELECT DISTINCT n FROM forgotten WHERE part > 0')).toEqual([{ n: 1 }]);
+  });
+
+  it('gives all copies of a batch one cursor, whatever their limits are and although its range is split', async () => {
+    await create(
+      'copied',
+      numbered(12, () => ({ n: 0 })),
+    );
+    const given = request('UPDATE copied SET n = n + 1 WHERE n >= 0');
+    const resume = await holdWrite({ ...given, rowsMax: 4 });
+    await within(client.keyspace('copied').set('a1001', { n: 0 }));
+    await within(client.cluster.split('copied', 'a1003'));
+    const copy = await within(client.statements.page({ ...given, rowsMax: 9 }));
+    expect(copy.changes).toMatchObject({ changed: 4, through: 'a1006' });
+    expect(await resume()).toMatchObject({ cursor: copy.cursor, changes: copy.changes });
+    await change(given.text, [], { idempotencyKey: given.text, pageSize: 2 });
+    expect(await all('SELECT _key FROM copied WHERE n <> 1')).toEqual([{ _key: 'a1001' }]);
+  });
+
+  it('applies no delayed copy of a batch that was divided for its size', async () => {
+    await create(
+      'claimed',
+      numbered(300, (n) => ({ n, times: 0 })),
+    );
+    await within(client.indexes.create('claimed', 'by_u', ['u'], { unique: true }));
+    while ((await within(client.indexes.describe('claimed', 'by_u'))).state !== 'ready')
+      await cluster.pass(100);
+    const given = request('UPDATE claimed SET u = n, times = times + 1 WHERE TRUE');
+    const resume = await holdWrite(given);
+    const { cursor, changes } = await within(client.statements.page(given));
+    expect(changes).toMatchObject({ changed: 150, atomic: false });
+    await within(client.indexes.delete('claimed', 'by_u'));
+    expect(await resume()).toMatchObject({ cursor, changes });
+    await within(client.statements.page({ ...given, cursor }));
+    expect(await all('SELECT DISTINCT times FROM claimed')).toEqual([{ times: 1 }]);
   });
 
   it('counts a row that a repetition has changed while the first request was waiting', async () => {

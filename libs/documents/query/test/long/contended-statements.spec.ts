@@ -70,7 +70,7 @@ describe.each([
 
   it.each([
     ['atomically', 400, true],
-    ['one by one', 600, false],
+    ['in batches', 600, false],
   ])('updates rows that are being patched %s, and loses no write', async (_how, rows, atomic) => {
     const name = await create(rows);
     const update = client.query(`UPDATE ${name} SET a = a + 1 WHERE n >= 0`, [], named('update'));
@@ -126,6 +126,27 @@ describe.each([
       (await clients[caller % 4].query<{ n: number }>(text, [], named(caller)))[0].n;
     expect((await within(Promise.all(times(64, claim)))).sort((x, y) => x - y)).toEqual(times(64, (n) => n));
   });
+});
+
+it('divides a batch that the ranges cannot evaluate until its contended rows commit', async () => {
+  const name = await create(40);
+  const state = { isOver: false, patches: 0 };
+  // Each row is rarely written, but a batch of all of them always meets a write.
+  const patch = async (): Promise<void> => {
+    for (; !state.isOver; state.patches++)
+      await clients[1]
+        .keyspace(name)
+        .patch(keyOf(state.patches % 40), [{ op: 'increment', path: '/b', value: 1 }]);
+  };
+  const patching = patch();
+  const text = `UPDATE ${name} SET a = a + 1, s = UPPER('' || _key) WHERE TRUE`;
+  const changes = await within(client.query(text, [], { atomic: false }).changes());
+  state.isOver = true;
+  await within(patching);
+  expect(changes).toMatchObject({ changed: 40, failed: 0 });
+  expect(await within(client.query(`SELECT SUM(a) AS a, SUM(b) AS b FROM ${name}`))).toEqual([
+    { a: 40, b: state.patches },
+  ]);
 });
 
 it('keeps the expiry of a contended row', async () => {

@@ -58,7 +58,7 @@ describe('atomicity', () => {
     });
     expect(await all('SELECT n FROM slow')).toEqual([{ n: 1 }, { n: 1 }]);
     const { changes, cursor } = await within(pageWithout(readsSecondRange, { text, atomic: false }));
-    expect(changes).toMatchObject({ changed: 1, unknown: 0, atomic: false });
+    expect(changes).toMatchObject({ changed: 1, atomic: false });
     await within(client.statements.page({ text, parameters: [], atomic: false, cursor }));
     expect(await all('SELECT n FROM slow')).toEqual([{ n: 2 }, { n: 2 }]);
   });
@@ -68,7 +68,7 @@ describe('atomicity', () => {
     const text = 'UPDATE needed SET n = n + 1 WHERE TRUE';
     const refused = client.query(`${text} RETURNING n`, [], { atomic: false }).all();
     expect(await failure(refused)).toMatchObject({ code: 'HF_BAD_REQUEST' });
-    expect(await change(text, { atomic: false })).toMatchObject({ changed: 1, failed: 1, atomic: false });
+    expect(await change(text, { atomic: false })).toMatchObject({ changed: 0, failed: 1, atomic: false });
   });
 
   it('holds for exactly as many rows as a page has, and a further row is on the next page', async () => {
@@ -90,6 +90,33 @@ describe('atomicity', () => {
       detail: containing('its keys have 300790 bytes together, and the limit is 262144'),
     });
   });
+});
+
+it('finishes a large change once it has begun, although its node is down for longer than a deadline', async () => {
+  const latency = { minMs: 10, meanMs: 1, spikes: 0, bandwidth: 100_000 };
+  const slow = new SimulatedCluster({ nodes: 1, latency }).startAll();
+  const [db, [server]] = [slow.connect(0), slow.servers];
+  const keys = ['a', 'b', 'c', 'd', 'e'];
+  const results = new Set<unknown>();
+  for (let runsMs = 5; runsMs < 200; runsMs += 15) {
+    await slow.settle(db.keyspace('default').setMany(keys.map((key) => [key, { n: 0 }] as const)));
+    const ended = db
+      .query('UPDATE "default" SET n = n + 1 WHERE TRUE', [], { pageSize: 2 })
+      .changes()
+      .then(
+        ({ changed }) => changed,
+        (error: HoldfastError) => error.outcome,
+      );
+    await slow.pass(runsMs);
+    slow.kill(server, 'kill');
+    await slow.pass(8_000);
+    slow.start(server);
+    const result = await slow.settle(ended);
+    results.add(result);
+    const counts = await slow.settle(db.query('SELECT DISTINCT n FROM "default"').all());
+    expect(counts).toEqual([{ n: result === 'not_applied' ? 0 : 1 }]);
+  }
+  expect(results).toEqual(new Set(['not_applied', keys.length]));
 });
 
 describe('an error after the write', () => {

@@ -17,6 +17,14 @@ export function* enumerateOptions(random: Random, knowledge: Knowledge): Iterabl
   yield { operation: 'paged select', select, freshness: {}, paging };
   yield { operation: 'scan', listing: { keyspace: 'docs' }, freshness: {}, paging };
   yield { operation: 'range deletion', interval: { keyspace: 'docs', start: 'k010', end: 'k013' }, limit: 1 };
+  // A drawn statement that asks for batches can have a LIMIT, which excludes them.
+  yield {
+    operation: 'delete statement',
+    mutation: { keyspace: 'docs', where: { test: 'b-equals', text: 'none' } },
+    paging: undefined,
+    idempotencyKey: undefined,
+    isBatched: true,
+  };
   const generator = new Generator(random, knowledge, [], true);
   for (const operation of OPERATION_NAMES) {
     const seen = new Set<string>();

@@ -167,6 +167,8 @@ export class Generator {
           },
           paging: this.#maybe(0.7, () => this.#paging(6)),
           idempotencyKey: this.#maybe(0.5, () => this.#idempotencyKey()),
+          isBatched: this.#pick([false, false, true]),
+          copyDeadlineMs: this.#maybe(0.6, () => this.#pick([10, 30, 100, 1000])),
         };
       }
       case 'range deletion':

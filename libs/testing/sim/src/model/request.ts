@@ -79,8 +79,12 @@ export type Request =
       readonly operation: 'update statement' | 'delete statement';
       readonly mutation: Mutation;
       readonly paging: Paging | undefined;
-      /** With a key, a page without a response is sent again. */
+      /** With a key, a batch without a response is sent again. */
       readonly idempotencyKey: string | undefined;
+      /** The statement asks for batches, however few rows it has. */
+      readonly isBatched?: boolean;
+      /** With a key: each batch has a concurrent copy with another limit, whose short deadline interrupts it. */
+      readonly copyDeadlineMs?: number | undefined;
     }
   | {
       readonly operation: 'scan without snapshot';

@@ -183,7 +183,8 @@ class Client:
     ) -> Changes:
         """Runs a statement that changes rows or indexes. Raises `StatementError` if a row fails.
 
-        Up to 500 rows are changed atomically. With more, or with `atomic=False`, each is changed by itself.
+        Up to 500 rows are changed atomically. More are changed in batches of one transaction each.
+        With `atomic=False`, the search for them can take longer than one deadline.
         """
         return execute(self._transport, text, parameters, atomic, given(options, CommitOptions))
 

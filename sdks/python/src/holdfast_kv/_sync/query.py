@@ -2,6 +2,7 @@
 """SQL statements. docs/reference/sql.md describes the language."""
 
 import re
+import secrets
 from collections.abc import Iterator, Sequence
 from typing import Any, Generic, TypeVar
 
@@ -9,12 +10,16 @@ from .. import _shapes as shapes
 from .._codecs import check_finite, snapshot, to_model
 from .._errors import HoldfastError, bad_request
 from .._models import load_row
-from .._protocol import PAGE_ROWS_MAX, Request, positive, present, with_read_options
+from .._protocol import PAGE_ROWS_MAX, Request, idempotency_window, positive, present, with_read_options
 from .._results import Changes, QueryPage, statement_error
+from .._retries import backoff_ms, now_ms
 from .pagination import Rows
 from .transport import Transport
 
 T = TypeVar("T")
+
+# Default deadlines for which a request of an UPDATE or DELETE is repeated, from its last completed batch.
+_STALLED_DEADLINES_MAX = 6
 
 # White space and comments must be those of the server, or a statement that writes could be retried as a read.
 _FIRST_WORD = re.compile(r"(?:[\s\ufeff]|--[^\r\n]*|/\*.*?\*/)*+(\w*)", re.DOTALL)
@@ -130,6 +135,33 @@ def prepare_change(text: str, parameters: Sequence[Any]) -> dict[str, Any]:
     return _statement(text, parameters) | {"limit": PAGE_ROWS_MAX}
 
 
+def _send_batch(transport: Transport, request: Request, has_begun: bool) -> dict[str, Any]:
+    """Repeats what the transport has given up, so that a large change does not stay half applied."""
+    options = request.options
+    stalled_ms = _STALLED_DEADLINES_MAX * transport.deadline_ms
+    stalled_ms = positive("deadline_ms", options.get("deadline_ms", stalled_ms))
+    if "idempotency_key" not in options:
+        options["idempotency_key"] = secrets.token_hex(16)
+        request.headers["holdfast-idempotency-window"] = idempotency_window(stalled_ms)
+    ends_ms, failures = now_ms() + stalled_ms, 0
+    while True:
+        try:
+            page: dict[str, Any] = (transport.send(request, shapes.RESULT)).json
+            return page
+        except HoldfastError as error:
+            transport.note_failure(request, error)
+            # A statement that has certainly changed nothing fails like any call, unless it only has to wait.
+            is_wanted = has_begun or request.maybe_applied or error.code == "HF_OVERLOADED"
+            delay_ms = error.retry_after_ms + backoff_ms(failures)
+            # The transport has used up an explicit deadline itself.
+            has_time = "deadline_ms" not in options and now_ms() + delay_ms < ends_ms
+            if not (error.retryable and error.outcome != "applied" and is_wanted and has_time):
+                raise
+            if transport.closed.wait(delay_ms):
+                raise
+        failures += 1
+
+
 def execute(
     transport: Transport, text: str, parameters: Sequence[Any], atomic: bool, options: dict[str, Any]
 ) -> Changes:
@@ -140,13 +172,18 @@ def execute(
     cursor = None
     while True:
         body = statement | present(cursor=cursor)
-        request = Request("POST", "/v1/query", "recorded", options, body=body, sends_repeated_since=True)
+        request = Request("POST", "/v1/query", "recorded", dict(options), body=body)
+        # A cursor names its keyspace by id, so only the first batch could reach a successor.
+        request.sends_repeated_since = cursor is None
         if _verb(text) == "DROP":
             # If a gateway fails during it, a retry runs again, and could drop a successor of the index.
             request.kind = "unrepeatable"
             request.recognizes_copies = True
         try:
-            page = (transport.send(request, shapes.RESULT)).json
+            if _verb(text) in ("UPDATE", "DELETE"):
+                page = _send_batch(transport, request, has_begun=cursor is not None)
+            else:
+                page = (transport.send(request, shapes.RESULT)).json
         except HoldfastError as error:
             if cursor is None:
                 raise
@@ -154,7 +191,7 @@ def execute(
         changes._add(page)
         if (cursor := page.get("cursor")) is None:
             break
-    if changes.failed or changes.unknown:
+    if changes.failed:
         raise statement_error(changes, None)
     try:
         check_numbers(changes.rows)

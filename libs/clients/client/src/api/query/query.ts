@@ -114,7 +114,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
       if (changes !== undefined) yield* this.#parseReturned(page.rows);
       else for (const row of page.rows) yield parseRow(row, this.#bigint) as T;
     }
-    if (changes !== undefined && changes.failed + changes.unknown > 0) throw new StatementError(changes);
+    if (changes !== undefined && changes.failed > 0) throw new StatementError(changes);
   }
 
   /** All at once, so that a caller gets each row either from the result or from the error. */
@@ -184,7 +184,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
 
   /** For `INSERT`, `UPDATE` and `DELETE`: executes the whole statement and returns the result for its rows. */
   async changes(): Promise<ChangedRows & { readonly revision: Revision }> {
-    let sum: ChangedRows = { changed: 0, unknown: 0, failed: 0, failures: [], atomic: false };
+    let sum: ChangedRows = { changed: 0, failed: 0, failures: [], atomic: false };
     let revision = 0 as Revision;
     for await (const { changes, ...page } of this.#pages()) {
       ({ revision } = page);

@@ -1,29 +1,30 @@
 import { utf8 } from '@holdfast/io';
-import { type ChangedRows, mayHaveChanged } from '@holdfast/query';
-import { ERRORS, HoldfastError, type Outcome } from '@holdfast/wire';
+import type { ChangedRows } from '@holdfast/query';
+import { HoldfastError, type Outcome } from '@holdfast/wire';
 import { parseErrorCode } from '../../base/error-code.ts';
 
 /**
  * An `INSERT`, `UPDATE` or `DELETE` did not change all of its rows. The code is that of the first failure. The outcome is `not_applied`
- * only if certainly no row was changed. It is retryable only if, moreover, all listed failures are transient.
+ * only if certainly no row was changed.
  */
 export class StatementError extends HoldfastError {
   override readonly name: string = 'StatementError';
-  /** The counts of the pages that have had a response. A page that has ended with the error `cause` may have changed further rows. */
+  /** The result of the batches that have had a response. One that has ended with the error `cause` may have changed further rows. */
   readonly changes: ChangedRows;
 
-  /** @param cause the error that ended the statement before its last page */
+  /** @param cause the error that ended the statement before its last batch */
   constructor(changes: ChangedRows, cause?: HoldfastError) {
-    const { changed, failed, unknown, failures } = changes;
+    const { changed, failed, failures, through } = changes;
     const first = failures.at(0);
     const conflict = cause === undefined ? first?.conflict : undefined;
-    const counts = `${changes.undercounted ? 'at least ' : ''}${changed} rows were changed, ${failed} failed, and the outcome of ${unknown} is unknown`;
+    const extent = through === undefined ? '' : ` up to the key ${JSON.stringify(through)}`;
+    const counts = `${changed} rows were changed${extent}, and ${failed} failed`;
     const further = cause?.outcome === 'unknown' ? 'further rows may have been changed: ' : '';
     const reason = cause ? further + cause.message : first && `${first.code}: ${first.detail}`;
     super(cause?.code ?? parseErrorCode(first?.code), {
       detail: reason === undefined ? counts : `${counts}; ${reason}`,
-      outcome: mayHaveChanged(changes) || cause?.outcome === 'unknown' ? 'unknown' : 'not_applied',
-      retryable: cause === undefined && canBeRepeated(changes),
+      outcome: changed > 0 || cause?.outcome === 'unknown' ? 'unknown' : 'not_applied',
+      retryable: false,
       conflict: conflict && { ...conflict, key: conflict.key === undefined ? undefined : utf8(conflict.key) },
       cause,
     });
@@ -43,13 +44,4 @@ export class UnreadableRowsError extends HoldfastError {
     super(cause.code, { detail, outcome, cause });
     this.rows = rows;
   }
-}
-
-function canBeRepeated(changes: ChangedRows): boolean {
-  const { failures } = changes;
-  return (
-    !mayHaveChanged(changes) &&
-    failures.length > 0 &&
-    failures.every(({ code }) => ERRORS[parseErrorCode(code)].retryable)
-  );
 }

@@ -1,43 +1,56 @@
 /** Sends the requests that change many rows, and records what their responses say about them. */
-import { HoldfastError, RangeDeletionError } from '@holdfast/client';
+import { HoldfastError, RangeDeletionError, type StatementPage } from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
+import { violation } from '../checker/compare.ts';
 import { mutationToSql } from '../reference/statement.ts';
 import type { RequestFor } from '../request.ts';
 import { PAGE_ATTEMPTS_MAX, toStatement } from './reads.ts';
 import type { Session } from './session.ts';
 
 export async function changeRows(session: Session, request: RequestFor<'update statement'>): Promise<void> {
-  const { operation, mutation, paging, idempotencyKey } = request;
+  const { operation, mutation, paging, idempotencyKey, isBatched, copyDeadlineMs } = request;
   const startMs = session.clock.nowMs();
   const statement = {
     ...toStatement(session, mutationToSql(mutation), paging),
     idempotencyKey: idempotencyKey === undefined ? undefined : utf8(idempotencyKey),
+    ...(isBatched === true && mutation.limit === undefined && { atomic: false as const }),
   };
-  const total = { changed: 0, unknown: 0, failed: 0 };
+  const copy = { ...statement, rowsMax: (paging?.pageSize ?? 0) + 1, deadlineMs: copyDeadlineMs };
+  const copies = idempotencyKey === undefined || copyDeadlineMs === undefined ? [] : [copy];
+  const total = { changed: 0, failed: 0 };
   let lostPages = 0;
   let cursor: string | undefined;
   let isFinished = false;
   while (!isFinished && lostPages < (idempotencyKey === undefined ? 1 : PAGE_ATTEMPTS_MAX)) {
-    const page = await session.attempt(
-      session.client.statements.page({ ...statement, cursor }),
-      'HF_CONFLICT',
+    const results = await Promise.all(
+      [...copies, statement].map((one) =>
+        session.attempt(session.client.statements.page({ ...one, cursor }), 'HF_CONFLICT'),
+      ),
     );
-    if (page instanceof HoldfastError) {
+    const pages = results.filter((result): result is StatementPage => !(result instanceof HoldfastError));
+    const page = pages.at(-1);
+    if (page === undefined) {
       lostPages++;
       continue;
     }
-    for (const count of ['changed', 'unknown', 'failed'] as const) total[count] += page.changes?.[count] ?? 0;
+    const { changed = 0, failed = 0, atomic, through } = page.changes ?? {};
+    if (pages.some(({ changes }) => changes?.changed !== changed || changes.through !== through))
+      throw violation('changed-count', 'Two copies of a request have different results.', { request, pages });
+    if (pages.length < results.length && atomic === false) session.recorder.coverage.hit('interrupted batch');
+    total.changed += changed;
+    total.failed += failed;
     ({ cursor } = page);
     isFinished = cursor === undefined;
     if (!isFinished) await session.clock.sleep(paging?.pauseMs ?? 0);
   }
+  // The response to a repetition has the exact count, however its earlier copies have ended.
   session.record(operation, startMs, {
     type: 'bulk',
     mutation,
     changedMin: total.changed,
-    changedMax: lostPages > 0 ? (mutation.limit ?? Number.MAX_SAFE_INTEGER) : total.changed + total.unknown,
-    isComplete: isFinished && total.unknown + total.failed === 0 && total.changed !== mutation.limit,
-    isUnknown: lostPages + total.unknown > 0,
+    changedMax: isFinished ? total.changed : (mutation.limit ?? Number.MAX_SAFE_INTEGER),
+    isComplete: isFinished && total.failed === 0 && total.changed !== mutation.limit,
+    isUnknown: !isFinished,
   });
 }
 

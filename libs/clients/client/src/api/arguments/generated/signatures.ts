@@ -571,7 +571,7 @@ const TransactionState_7e2b = is.object({
   readCommitted: is.boolean,
   writes: is.arrayOf(RequestedStep_4159),
 }, 'writes');
-const StatementRequest_8135 = is.object({
+const StatementRequest_827b = is.object({
   atomic: is.oneOf(false),
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
   cursor: is.unicode,
@@ -584,6 +584,7 @@ const StatementRequest_8135 = is.object({
   maxStalenessMs: is.number,
   meter: WriteMeter_acf4,
   minRevision: is.number,
+  onRepeatable: is.callable,
   parameters: is.arrayOf(is.unicode),
   permit: is.callable,
   permitAdmin: is.callable,
@@ -1308,7 +1309,7 @@ export const CLIENT = {
   watch: throws({ query: WatchQuery_80fe, sink: WatchSink_0357 }),
 };
 export const STATEMENTS = {
-  page: rejects({ request: StatementRequest_8135 }),
+  page: rejects({ request: StatementRequest_827b }),
 };
 export const COORDINATION = {
   grantLease: rejects({ ttlMs: is.number, options: is.optional(WriteOptions_5b4a) }),

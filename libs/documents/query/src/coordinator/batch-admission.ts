@@ -1,14 +1,14 @@
 import { AdmissionQueue, type AdmissionRequest, type Clock, SHED_RETRY_AFTER_MS } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 
-/** Two pages keep the nodes busy. One that takes much longer than usual waits for something else, such as an election. */
-const LIMITS = { slots: 2, slotMs: 2000, startsPerTurn: 2 };
+/** A few batches keep the nodes busy. One that takes much longer than usual waits for something else, such as an election. */
+const LIMITS = { slots: 4, slotMs: 2000, startsPerTurn: 2 };
 
 /**
- * Admits the pages of changes that write many rows separately (ADR 0149). Each is up to a thousand writes, which the admission of its
- * request could not foresee. If all of them began at once, each would change a few of its rows by its deadline.
+ * Admits the batches of large changes (ADR 0149). Each is up to 500 writes, which the admission of its request could not foresee. If all
+ * of them began at once, none might finish by its deadline, and other writes would wait behind them.
  */
-export class PageAdmission {
+export class BatchAdmission {
   readonly #queue: AdmissionQueue;
 
   constructor(clock: Clock) {
@@ -26,7 +26,8 @@ export class PageAdmission {
           retryAfterMs: SHED_RETRY_AFTER_MS,
         }),
       );
-    const request: AdmissionRequest = { tenant, deadlineMs, start: resolve, shed };
+    // It has read its rows already, so it waits for as long as it can still finish.
+    const request: AdmissionRequest = { tenant, deadlineMs, isContinuation: true, start: resolve, shed };
     this.#queue.admit(request);
     await promise;
     try {

@@ -1,0 +1,21 @@
+import { SimulatedCluster } from '@holdfast/sim';
+import { expect, it } from 'vitest';
+
+const CALLERS = 32;
+const ROWS = 5;
+
+it('finishes the large changes of more callers than slow nodes can serve within a deadline', async () => {
+  const latency = { minMs: 150, meanMs: 1, spikes: 0, bandwidth: 100_000 };
+  const cluster = new SimulatedCluster({ nodes: 1, latency }).startAll();
+  const db = cluster.connect(0);
+  await cluster.pass(3000);
+  const keys = Array.from({ length: CALLERS * ROWS }, (_, i) => `${i % CALLERS}/${i}`);
+  await cluster.settle(db.keyspace('default').setMany(keys.map((key) => [key, { n: 0 }] as const)));
+  const update = (_: unknown, caller: number): Promise<unknown> =>
+    db.query(`UPDATE "default" SET n = n + 1 WHERE _key LIKE '${caller}/%'`, [], { pageSize: 2 }).changes();
+  const results = await cluster.settle(Promise.all(Array.from({ length: CALLERS }, update)));
+  expect(results).toMatchObject(results.map(() => ({ changed: ROWS, failed: 0, atomic: false })));
+  const counts =
+    'SELECT MIN(n) AS least, MAX(n) AS most, COUNT(DISTINCT _revision) AS commits FROM "default"';
+  expect(await cluster.settle(db.query(counts).all())).toEqual([{ least: 1, most: 1, commits: 3 * CALLERS }]);
+});

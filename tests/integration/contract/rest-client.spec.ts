@@ -35,11 +35,12 @@ async function front() {
   });
 }
 
-it('needs one request for a thousand keys', FULL_SCALE_ONLY, async () => {
+// More keys are divided by the window of the flow control, whose size depends on latencies.
+it('needs one request for the keys that fit into the smallest window', FULL_SCALE_ONLY, async () => {
   using only = await front();
   await using db = await connect(`http://${only.address}`, { deadlineMs: 30_000 });
   const numbers = db.keyspace<number>('default');
-  const keys = Array.from({ length: 1000 }, (_, i) => `many/${i}`);
+  const keys = Array.from({ length: 60 }, (_, i) => `many/${i}`);
   await numbers.setMany(keys.map((key) => [key, 1] as const));
   expect((await numbers.getMany(keys)).every((item) => item?.value === 1)).toBe(true);
   expect(only.requests).toEqual(['POST /v1/batch', 'POST /v1/batch']);

@@ -19,13 +19,14 @@ import type { SchemaCatalog } from '../bind/schema-catalog.ts';
 import type { GroupMemory } from '../execute/group-memory.ts';
 import { encodeQueryRequest, type QueryRequest, type SentStatement } from '../message/query-request.ts';
 import { explainGlobalIndex, explainGlobalPlan, type PlanStep } from '../plan/explain.ts';
+import type { SelectPlan } from '../plan/select-plan.ts';
 import type { Candidates, GlobalLookup } from './global-lookup.ts';
 import type { Pause } from './group-checkpoint.ts';
 import type { PageResources, SelectPage } from './result-page.ts';
 import { type ReadAt, SelectRun, spanOfResult } from './select-page.ts';
 import type { PagedResult, SortedRuns } from './sorted-runs.ts';
 import { type ResultPosition, stringifyWithBytes } from './statement-cursor.ts';
-import { choosePageRows, type GrantedRows, type StatementRequest } from './statement.ts';
+import { choosePageRows, type GrantedRows, type StatementPage, type StatementRequest } from './statement.ts';
 import type { ReadStored, TransactionView } from './transaction-view.ts';
 import type { ReadAhead } from '../execute/run-sorter.ts';
 import type { BatchAdmission } from './batch-admission.ts';
@@ -40,6 +41,8 @@ export interface RequestScope {
   readonly batches: BatchAdmission;
   /** Generates idempotency keys. Without it, only a request with a key can be repeated. */
   readonly random?: Random | undefined;
+  /** `general` turns off prepared statements and key plans, so that tests can compare their results. */
+  readonly plans: 'best' | 'general';
   readonly schemas?: SchemaCatalog | undefined;
   readonly lookup?: GlobalLookup | undefined;
   /** Undefined inside a transaction, whose rows can change between two pages. */
@@ -135,6 +138,19 @@ export function readResultPage(
     confirm: (revision) => Promise.all(readers.map((reader) => reader.confirm(revision))),
   };
   return runs.page(paged, cursor, rowsMax);
+}
+
+/** The result of EXPLAIN for a query to the ranges of one keyspace. */
+export async function explainPlan(
+  { request }: RequestScope,
+  reader: KeyspaceReader,
+  plan: SelectPlan,
+): Promise<StatementPage> {
+  const statement = [{ plan, keys: reader.rows.keys }, request.revision ?? 0] as const;
+  return {
+    rows: [],
+    ...((await reader.explainLookup(...statement)) ?? (await reader.explain(...statement))),
+  };
 }
 
 /** Sends the queries of one request to the ranges of one keyspace. */

@@ -1,38 +1,22 @@
-import { ATOMIC_ROWS_MAX, CostError, isAmong, Pacer, STEPS_MAX } from '@holdfast/expression';
-import {
-  type Clock,
-  compareBytes,
-  EMPTY_BYTES,
-  formatKey,
-  fromBase64,
-  type KeyedMutex,
-  type KeyInterval,
-  keySuccessor,
-  type Random,
-} from '@holdfast/io';
+import { CostError, Pacer, STEPS_MAX } from '@holdfast/expression';
+import type { Clock, KeyedMutex, Random } from '@holdfast/io';
 import { capture, createRetryMutex, revisionRefusal, type Transport } from '@holdfast/transport';
 import { Consistency, hasCode, HoldfastError } from '@holdfast/wire';
-import { type PinnedBindings, QueryRequestError } from '../bind/bindings.ts';
+import { QueryRequestError } from '../bind/bindings.ts';
 import type { SchemaCatalog } from '../bind/schema-catalog.ts';
-import { isCompound, type PlannedStatement, planStatement } from '../change/plan-statement.ts';
-import { readFoundRows } from '../change/row-writes.ts';
+import { isCompound, planStatement } from '../change/plan-statement.ts';
 import { GroupMemory } from '../execute/group-memory.ts';
 import { classifyStatement } from '../language/parse-query.ts';
 import { QueryError } from '../language/query-error.ts';
-import { AtomicChange, type ChangingStatement, type Selection, type WantedRows } from './atomic-change.ts';
 import { BatchAdmission } from './batch-admission.ts';
-import { asApplied, type ChangeResult } from './change-result.ts';
 import { CompoundRun } from './compound-run.ts';
 import { type GlobalIndexes, GlobalLookup } from './global-lookup.ts';
-import type { Pause } from './group-checkpoint.ts';
-import { InsertSourceRun } from './insert-source.ts';
 import {
   createPause,
+  explainPlan,
   KeyspaceReader,
   readResultPage,
-  remainingMs,
   type RequestScope,
-  type SelectOptions,
 } from './keyspace-reader.ts';
 import {
   bindCurrent,
@@ -42,8 +26,7 @@ import {
   parseRequest,
   type PreparedStatement,
 } from './prepared-statement.ts';
-import { isLateError, type SelectPage } from './result-page.ts';
-import type { SelectRun } from './select-page.ts';
+import type { SelectPage } from './result-page.ts';
 import { SortedRuns } from './sorted-runs.ts';
 import {
   decodePinned,
@@ -52,15 +35,17 @@ import {
   type ResultPosition,
   type StatementCursor,
 } from './statement-cursor.ts';
-import { generateStatementKey, type Intent, StatementRecord } from './statement-record.ts';
-import {
-  type GrantedRows,
-  type StatementPage,
-  type StatementRequest,
-  type StatementRunner,
-} from './statement.ts';
-import { restrictTo, TransactionView } from './transaction-view.ts';
+import type { StatementPage, StatementRequest, StatementRunner } from './statement.ts';
+import { TransactionView } from './transaction-view.ts';
 import type { ReadAhead } from '../execute/run-sorter.ts';
+
+import type { SelectPlan } from '../plan/select-plan.ts';
+import { ChangeRun, openRecord } from './change-run.ts';
+
+export interface CoordinatorOptions extends Partial<Pick<RequestScope, 'schemas' | 'random' | 'plans'>> {
+  /** Without them, a statement asks every range that can have its keys. */
+  readonly indexes?: GlobalIndexes;
+}
 
 /** Executes statements on the nodes: each range processes its own rows, and the results are merged here. */
 export class QueryCoordinator implements StatementRunner {
@@ -77,17 +62,14 @@ export class QueryCoordinator implements StatementRunner {
   readonly #retryMutex: KeyedMutex;
   readonly #batches: BatchAdmission;
   readonly #random: Random | undefined;
+  readonly #plans: RequestScope['plans'];
 
-  /** @param indexes without them, a statement asks every range that can have its keys */
   constructor(
     transport: Transport,
     clock: Clock,
-    {
-      indexes,
-      schemas,
-      random,
-    }: { readonly indexes?: GlobalIndexes; readonly schemas?: SchemaCatalog; readonly random?: Random } = {},
+    { indexes, schemas, random, plans = 'best' }: CoordinatorOptions = {},
   ) {
+    this.#plans = plans;
     this.#random = random;
     this.#schemas = schemas;
     this.#lookup = indexes && new GlobalLookup(transport, indexes);
@@ -142,6 +124,7 @@ export class QueryCoordinator implements StatementRunner {
       retryMutex: this.#retryMutex,
       batches: this.#batches,
       random: this.#random,
+      plans: this.#plans,
       request,
       endsAtMs,
       isAbandoned: ['select', 'join'].includes(parsed.parsed.statement.kind)
@@ -169,7 +152,9 @@ export class QueryCoordinator implements StatementRunner {
     if (isCompound(prepared.parsed)) return new CompoundRun(scope, prepared, cursor).page();
     const planned = planStatement(scope.request.text, prepared.statement);
     this.#planningPacer.charge(planned.plan.steps);
-    return new StatementRun(scope, prepared, planned).page(cursor);
+    return planned.kind === 'select'
+      ? readSelectPage(scope, prepared, planned.plan, cursor)
+      : new ChangeRun(scope, prepared, planned).page(cursor);
   }
 
   async #bind(
@@ -200,26 +185,6 @@ export class QueryCoordinator implements StatementRunner {
 /** Most warnings of one page. */
 const WARNINGS_MAX = 8;
 
-/** A row that is being updated is in memory as text, as a document, and as the new document. */
-const UPDATE_COPIES = 3;
-/** An update with at most this many bytes is never refused for its memory. */
-const SMALL_UPDATE_BYTES = 64 * 1024;
-
-/** The share of its remaining time in which an atomic change must find all its rows. The rest is for the write, or for the error. */
-const ATOMIC_SEARCH_SHARE = 0.9;
-/** The share after which a batch stops searching, so that the rows that it has found can still be changed. */
-const BATCH_SEARCH_SHARE = 0.5;
-/** Rows and index entries after which a batch stops searching, once the ranges have answered. A repetition reads them again. */
-const BATCH_READS_MAX = 100_000;
-
-/** @throws HoldfastError `HF_BAD_REQUEST` when a change would select its rows from an old state, and so miss some. */
-function checkReadsLatest({ consistency = Consistency.strong, revision = 0 }: StatementRequest): void {
-  if (consistency === Consistency.strong && revision === 0) return;
-  const detail =
-    'INSERT, UPDATE and DELETE work on the latest state: they take no revision, and no consistency but strong';
-  throw new HoldfastError('HF_BAD_REQUEST', { detail });
-}
-
 /** @throws HoldfastError `HF_BAD_REQUEST` */
 function checkFitsTransaction({ consistency = Consistency.strong, idempotencyKey }: StatementRequest): void {
   if (consistency === Consistency.strong && idempotencyKey === undefined) return;
@@ -240,264 +205,32 @@ function toApiError(error: unknown): unknown {
   });
 }
 
-/** One page of one statement. */
-class StatementRun {
-  readonly #scope: RequestScope;
-  /** A repeated change takes the time and the types of the first request, and is planned again with them. */
-  #planned: PlannedStatement;
-  #prepared: PreparedStatement;
-  readonly #rows: GrantedRows;
-  readonly #reader: KeyspaceReader;
-  readonly #pause: Pause | undefined;
-  readonly #source: InsertSourceRun | undefined;
-  /** What a change has read: see `StatementPage.reads`. */
-  #reads = 0;
-  /** The size of the largest selection. The first one stays in memory while its rows are selected again. */
-  #reservedChars = 0;
-
-  constructor(scope: RequestScope, prepared: PreparedStatement, planned: PlannedStatement) {
-    const [rows] = prepared.granted.values();
-    this.#scope = scope;
-    this.#planned = planned;
-    this.#prepared = prepared;
-    this.#source = planned.insertion?.hasSource === true ? new InsertSourceRun(scope) : undefined;
-    this.#reader = new KeyspaceReader(scope, rows);
-    this.#rows = this.#reader.rows;
-    this.#pause = createPause(scope, [rows]);
-  }
-
-  page(cursor: StatementCursor | undefined): Promise<StatementPage> {
-    return this.#page(cursor).finally(() => this.#scope.memory.release(this));
-  }
-
-  async #page(cursor: StatementCursor | undefined): Promise<StatementPage> {
-    const [{ explain }, { kind }] = [this.#prepared.parsed, this.#planned];
-    if (explain === 'plan') return this.#source?.explain(this.#prepared) ?? this.#explain();
-    if (explain === 'analyze' && kind !== 'select') {
-      const detail = 'EXPLAIN ANALYZE runs a SELECT only; EXPLAIN shows the plan of a change';
-      throw new HoldfastError('HF_QUERY_INVALID', { detail });
-    }
-    if (kind !== 'select' && this.#scope.transaction === undefined) checkReadsLatest(this.#scope.request);
-    const refusal = revisionRefusal(this.#scope.request);
-    if (refusal !== undefined) throw refusal;
-    this.#reader.id = cursor?.keyspaceId ?? this.#reader.id;
-    if (kind !== 'select') return this.#change(cursor?.after);
-    const { consistency, revision = 0 } = this.#scope.request;
-    const result = {
-      plan: this.#planned.plan,
-      pinned: this.#prepared.pinned,
-      isAnalyzed: explain === 'analyze',
-      read: (from: ResultPosition | undefined, rowsMax: number, ahead?: ReadAhead) =>
-        this.#select(this.#rows.keys, { consistency, ahead }).page(from, rowsMax, revision),
-    };
-    return this.#toPage(await readResultPage(this.#scope, result, [this.#reader], cursor));
-  }
-
-  #toPage({ position, orders: _orders, isLate: _isLate, ...page }: SelectPage): StatementPage {
-    if (position === undefined) return page;
-    const next = { ...position, ...this.#prepared.pinned, keyspaceId: this.#keyspaceId };
-    return { ...page, cursor: encodeStatementCursor(this.#scope.request, next) };
-  }
-
-  get #mustBeAtomic(): boolean {
-    return this.#planned.mustBeAtomic === true || this.#scope.transaction !== undefined;
-  }
-
-  /** False when the request is for a batch, however few rows there are. */
-  get #mayBeAtomic(): boolean {
-    return this.#scope.request.cursor === undefined && this.#scope.request.atomic !== false;
-  }
-
-  /** Commits a whole change, or its batch that begins after this key. */
-  async #change(after: Uint8Array | undefined): Promise<StatementPage> {
-    if (this.#mustBeAtomic && !this.#mayBeAtomic) {
-      const detail = 'the statement is one transaction: it takes no cursor, and atomic cannot be false';
-      throw new HoldfastError('HF_BAD_REQUEST', { detail });
-    }
-    const select = (wanted: WantedRows): Promise<Selection> => this.#selectChanged(after, wanted);
-    const first = await select({});
-    const { batches, request } = this.#scope;
-    const write = (): Promise<StatementPage> => this.#write(first, select);
-    const waits = this.#isBatch(first.through) && first.rows.length > 0;
-    const page = await (waits ? batches.run(request.tenant, remainingMs(this.#scope), write) : write());
-    return { ...page, reads: this.#reads };
-  }
-
-  #isBatch(through: Selection['through'] | Intent['through']): boolean {
-    return !this.#mustBeAtomic && (through !== undefined || !this.#mayBeAtomic);
-  }
-
-  async #write(first: Selection, select: ChangingStatement['select']): Promise<StatementPage> {
-    const scope = this.#makeRepeatable(first);
-    const { keyspace, keys, writable = keys, onDenied } = this.#rows;
-    const [record, keyspaceId] = [openRecord(scope, this.#rows, this.#prepared), this.#keyspaceId];
-    const change = new AtomicChange({
-      ...scope,
-      attempts: record?.openAttempts(keyspaceId),
-      mustBeAtomic: this.#mustBeAtomic,
-      mayBeAtomic: this.#mayBeAtomic,
-      keyspace,
-      keyspaceId,
-      readable: keys,
-      permitWrite: (key) => {
-        const isGranted = isAmong(key, writable);
-        if (!isGranted) onDenied?.();
-        return isGranted;
-      },
-      select,
-    });
-    const attempt = await change.plan(first);
-    const { intent, result: earlier } = (await record?.begin(keyspaceId, attempt.intent)) ?? {};
-    if (earlier?.rows !== undefined) return { ...earlier, rows: earlier.rows };
-    const [result, last] = await change.run(attempt, intent).catch((error: unknown) => {
-      throw earlier === undefined ? error : asApplied(error, earlier.changes.changed);
-    });
-    const page = this.#isBatch(last.through) ? this.#toBatch(result, last) : result;
-    if (earlier === undefined) await record?.complete(keyspaceId, page);
-    return page;
-  }
-
-  /** Serves a caller that wants to repeat its request. Only a batch is worth the records of a generated key. */
-  #makeRepeatable({ through, revision }: Selection): RequestScope {
-    const { request, random } = this.#scope;
-    if (request.onRepeatable === undefined) return this.#scope;
-    const needsKey = request.idempotencyKey === undefined && this.#isBatch(through);
-    const keyed =
-      needsKey && random !== undefined ? { ...request, ...generateStatementKey(random) } : request;
-    const { idempotencyKey, idempotencyScope } = keyed;
-    if (idempotencyKey !== undefined)
-      request.onRepeatable({ idempotencyKey, idempotencyScope, repeatedSince: revision });
-    return { ...this.#scope, request: keyed };
-  }
-
-  /** The cursor names the records of the next batch, so it depends only on the intent, which all repetitions share. */
-  #toBatch(
-    result: ChangeResult,
-    { through, lastKey, pinned }: Intent,
-  ): ChangeResult & Pick<StatementPage, 'cursor'> {
-    const changes = { ...result.changes, atomic: false };
-    if (changes.failed > 0) return { ...result, changes };
-    const committed =
-      lastKey === undefined ? changes : { ...changes, through: formatKey(fromBase64(lastKey)) };
-    if (through === undefined) return { ...result, changes: committed };
-    const next = {
-      revision: 0,
-      given: 0,
-      after: fromBase64(through),
-      ...pinned,
-      keyspaceId: this.#keyspaceId,
-    };
-    return { ...result, changes: committed, cursor: encodeStatementCursor(this.#scope.request, next) };
-  }
-
-  /**
-   * The rows for one transaction. Batches proceed in key order, also through an index, and no statement changes a key. So each batch
-   * can read the latest state without meeting a row that an earlier one has changed.
-   */
-  async #selectChanged(after: Uint8Array | undefined, wanted: WantedRows): Promise<Selection> {
-    const { request, clock, endsAtMs, memory, pacing } = this.#scope;
-    const { through: bound, at } = wanted;
-    const interval = bound && { start: EMPTY_BYTES, end: keySuccessor(bound) };
-    const { keys } = restrictTo(interval, { ...this.#rows, keys: wanted.keys ?? this.#rows.keys });
-    if (at !== undefined) await this.#planAt(at.pinned);
-    const revision = at?.revision ?? request.revision ?? 0;
-    const limit = this.#mustBeAtomic ? undefined : (wanted.rowsMax ?? request.rowsMax);
-    const rowsMax = Math.min(limit ?? ATOMIC_ROWS_MAX, ATOMIC_ROWS_MAX);
-    const isBatch = this.#isBatch(bound);
-    // Only a further row tells whether a full page has all of them.
-    const search = (share: number): Promise<SelectPage> =>
-      this.#select(keys, {
-        // A change must not take a weak default from its keyspace.
-        consistency: Consistency.strong,
-        endsAtMs: endsAtMs - (1 - share) * (endsAtMs - clock.monotonicMs()),
-        readsMax: isBatch ? BATCH_READS_MAX : undefined,
-      }).page(after && { revision, given: 0, after }, rowsMax + 1, revision);
-    const page = isBatch
-      ? await search(BATCH_SEARCH_SHARE).catch((error: unknown) => {
-          if (!isLateError(error)) throw error;
-          return search(1);
-        })
-      : this.#checkInTime(await search(ATOMIC_SEARCH_SHARE));
-    this.#reads += page.reads;
-    const isCut = !this.#mustBeAtomic && page.rows.length > rowsMax;
-    const results = isCut ? page.rows.slice(0, rowsMax) : page.rows;
-    const chars = results.reduce((sum, { length }) => sum + length, 0);
-    this.#reservedChars = Math.max(this.#reservedChars, chars);
-    memory.resize(this, UPDATE_COPIES * this.#reservedChars, SMALL_UPDATE_BYTES);
-    const end = isCut ? page.orders[rowsMax - 1] : page.position?.after;
-    return {
-      planned: this.#planned,
-      pinned: this.#prepared.pinned,
-      revision: page.revision,
-      rows: await readFoundRows(this.#planned, results, pacing),
-      orders: page.orders,
-      // A search in an index can stop beyond the interval.
-      through: end === undefined || (bound !== undefined && compareBytes(end, bound) > 0) ? bound : end,
-    };
-  }
-
-  /** Whether a statement is atomic must not depend on time or load. @throws HoldfastError `HF_DEADLINE_EXCEEDED` */
-  #checkInTime(page: SelectPage): SelectPage {
-    if (page.isLate !== true) return page;
-    const optOut = this.#mustBeAtomic ? '' : ', or set atomic to false (--no-atomic) to search in batches';
-    const detail = `the statement has not found all its rows in time, so this request has changed none: use an index or a longer deadline${optOut}`;
-    // A retry in the rest of this deadline could only replace this error by one without advice.
-    const retryAfterMs = Math.max(1, Math.ceil(this.#scope.endsAtMs - this.#scope.clock.monotonicMs()));
-    throw new HoldfastError('HF_DEADLINE_EXCEEDED', { detail, outcome: 'not_applied', retryAfterMs });
-  }
-
-  async #planAt(pinned: PinnedBindings): Promise<void> {
-    if (JSON.stringify(pinned) === JSON.stringify(this.#prepared.pinned)) return;
-    const { request, pacing } = this.#scope;
-    this.#prepared = await bindPinned(this.#prepared, pinned, pacing);
-    this.#planned = planStatement(request.text, this.#prepared.statement);
-    pacing.charge(this.#planned.plan.steps);
-  }
-
-  #select(keys: readonly KeyInterval[] | undefined, options: SelectOptions): Pick<SelectRun, 'page'> {
-    const source = this.#source;
-    if (source !== undefined) {
-      return {
-        page: async (cursor, rowsMax, wanted) => {
-          const { planned, revision, reads } = await source.load(this.#prepared, wanted);
-          this.#planned = planned;
-          this.#reads += reads;
-          return this.#reader.select({ plan: planned.plan, keys }, options).page(cursor, rowsMax, revision);
-        },
-      };
-    }
-    const [{ explain }, { plan, kind }] = [this.#prepared.parsed, this.#planned];
-    const pause = kind === 'select' && explain === 'no' ? this.#pause : undefined;
-    return this.#reader.select({ plan, keys }, { ...options, isAnalyzed: explain === 'analyze', pause });
-  }
-
-  async #explain(): Promise<StatementPage> {
-    const { revision = 0 } = this.#scope.request;
-    const statement = [{ plan: this.#planned.plan, keys: this.#rows.keys }, revision] as const;
-    return {
-      rows: [],
-      ...((await this.#reader.explainLookup(...statement)) ?? (await this.#reader.explain(...statement))),
-    };
-  }
-
-  /** The id of the keyspace that the statement reads; 0 until the first response. */
-  get #keyspaceId(): number {
-    return this.#reader.id;
-  }
-}
-
-/** Undefined without an idempotency key. */
-function openRecord(
+/** One page of a SELECT from one keyspace. */
+async function readSelectPage(
   scope: RequestScope,
-  rows: GrantedRows,
-  { granted }: ParsedRequest,
-): StatementRecord | undefined {
-  const [, ...sources] = granted.values();
-  const { transport, request } = scope;
-  return (
-    request.idempotencyKey &&
-    new StatementRecord(transport, request, request.idempotencyKey, [rows, ...sources], () =>
-      remainingMs(scope),
-    )
-  );
+  { parsed: { explain }, pinned, granted }: PreparedStatement,
+  plan: SelectPlan,
+  cursor: StatementCursor | undefined,
+): Promise<StatementPage> {
+  const { request } = scope;
+  const [rows] = granted.values();
+  const reader = new KeyspaceReader(scope, rows);
+  if (explain === 'plan') return explainPlan(scope, reader, plan);
+  const refusal = revisionRefusal(request);
+  if (refusal !== undefined) throw refusal;
+  reader.id = cursor?.keyspaceId ?? reader.id;
+  const { consistency, revision = 0 } = request;
+  const isAnalyzed = explain === 'analyze';
+  const pause = isAnalyzed ? undefined : createPause(scope, [rows]);
+  const read = (from: ResultPosition | undefined, rowsMax: number, ahead?: ReadAhead): Promise<SelectPage> =>
+    reader
+      .select({ plan, keys: reader.rows.keys }, { consistency, ahead, isAnalyzed, pause })
+      .page(from, rowsMax, revision);
+  const result = await readResultPage(scope, { plan, pinned, isAnalyzed, read }, [reader], cursor);
+  const { position, orders: _orders, isLate: _isLate, ...page } = result;
+  if (position === undefined) return page;
+  return {
+    ...page,
+    cursor: encodeStatementCursor(request, { ...position, ...pinned, keyspaceId: reader.id }),
+  };
 }

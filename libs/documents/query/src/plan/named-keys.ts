@@ -1,0 +1,35 @@
+import { type Expression, findCollation, listConjuncts } from '@holdfast/expression';
+import { compareBytes, utf8 } from '@holdfast/io';
+import { KEY_BYTES_MAX } from '@holdfast/wire';
+
+/**
+ * The keys that a condition names with `_key = …` or `_key IN …`, in order and each once. No other row matches it. Undefined if it
+ * names none, or a text that cannot be a key.
+ */
+export function findNamedKeys(where: Expression | undefined): readonly Uint8Array[] | undefined {
+  const texts = listConjuncts(where).map(listKeyTexts).find(Boolean);
+  if (texts === undefined || texts.length === 0) return undefined;
+  const keys = Array.from(new Set(texts), (text) => utf8(text)).sort(compareBytes);
+  return keys.every(({ length }) => length > 0 && length <= KEY_BYTES_MAX) ? keys : undefined;
+}
+
+function listKeyTexts(condition: Expression): readonly string[] | undefined {
+  if (condition.kind === 'in') return readKeyTexts(condition.operand, condition.items);
+  if (condition.kind !== 'comparison' || condition.operator !== '=') return undefined;
+  const { left, right } = condition;
+  return readKeyTexts(left, [right]) ?? readKeyTexts(right, [left]);
+}
+
+/** Compared as a time, a key has several spellings. */
+function readKeyTexts(column: Expression, items: readonly Expression[]): readonly string[] | undefined {
+  if (column.kind !== 'column' || column.name !== '_key') return undefined;
+  const texts = items.flatMap((item) =>
+    item.kind === 'literal' &&
+    typeof item.value === 'string' &&
+    item.value.isWellFormed() &&
+    findCollation(column, item) === 'binary'
+      ? item.value
+      : [],
+  );
+  return texts.length === items.length ? texts : undefined;
+}

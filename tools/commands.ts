@@ -93,9 +93,9 @@ const BENCH: Cases = {
     file: 'tools/bench/rewrites.ts',
     needsBuild: true,
   },
-  clients: {
-    about: 'what an application gets through the usual clients of Holdfast, etcd and PostgreSQL',
-    file: 'tools/bench/clients.ts',
+  application: {
+    about: 'keys, statements and listings through the client over HTTP, beside a replicated PostgreSQL',
+    file: 'tools/bench/application/main.ts',
     needsBuild: true,
   },
   soak: {

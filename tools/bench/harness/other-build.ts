@@ -1,15 +1,16 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync, mkdirSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 import { ROOT } from '../../root.ts';
 
 /**
  * The tree of another commit, built, in a directory of its own below `.holdfast/against`; a later run finds it there.
  *
- * @param commit whatever git takes for a commit
+ * @param commit whatever git takes for a commit; or the directory of a built checkout, which is used as it is
  * @throws Error when there is no such commit, or it does not build
  */
 export function buildOther(commit: string): { readonly root: string; readonly revision: string } {
+  if (existsSync(join(commit, 'package.json'))) return { root: resolve(commit), revision: commit };
   const git = (...args: readonly string[]): string =>
     execFileSync('git', ['-C', ROOT, ...args], { encoding: 'utf8' }).trim();
   const revision = git('rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`);

@@ -17,7 +17,7 @@ import { inLoops, withRetries } from '../harness/benchmark-cluster.ts';
 import { median } from '../harness/statistics.ts';
 import { ROOT_KEY } from '../harness/systems/cluster-id.ts';
 import { holdfastHttp } from '../harness/systems/holdfast-http.ts';
-import { Postgres } from './postgres.ts';
+import { Postgres } from '../harness/systems/postgres.ts';
 import { measureSeconds } from '../growth/growing-cluster.ts';
 
 const { values } = parseArgs({

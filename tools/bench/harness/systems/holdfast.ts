@@ -76,12 +76,12 @@ function withClientOptions(
 
 /** Starts one application, with the settings that `npm start` gives it. */
 export function startApplication(
-  { directory, nodeFlags = [], settings }: StartOptions,
+  { directory, root = ROOT, nodeFlags = [], settings }: StartOptions,
   ports: Ports,
   name: string,
 ): LoggedChild {
   const layout = {
-    root: ROOT,
+    root,
     dataDirectory: directory,
     clusterId: CLUSTER_ID,
     rootKey: ROOT_KEY,

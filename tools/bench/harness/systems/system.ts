@@ -5,6 +5,8 @@ import type { LoggedChild } from './child.ts';
 export interface StartOptions {
   /** Empty, on the disk that is to be measured. */
   readonly directory: string;
+  /** The checkout or the bundles that our own servers run from. Default: this checkout. */
+  readonly root?: string;
   /** Flags of V8 and Node for our own server processes. */
   readonly nodeFlags?: readonly string[];
   /** Further variables for these processes. */

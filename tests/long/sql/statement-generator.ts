@@ -134,7 +134,11 @@ export class StatementGenerator {
       () => `UPDATE files SET created = ${this.#typedConstant('time')}, expires_at = created`,
       () => `UPDATE files SET due = ${assigned('date')}, value = ${assigned('number')}`,
     );
-    const text = `${head} WHERE ${this.#where()} AND revision % 4 = ${this.#pick([0, 1, 2, 3])} RETURNING _key`;
+    const rows = this.#oneOf(
+      () => `revision % 4 = ${this.#pick([0, 1, 2, 3])}`,
+      () => this.#namedKeys(),
+    );
+    const text = `${head} WHERE ${this.#where()} AND ${rows} RETURNING _key`;
     return { text, parameters: this.#parameters };
   }
 
@@ -163,6 +167,12 @@ export class StatementGenerator {
   }
 
   /** Conjunctions of plain tests are frequent, because indexes serve them. */
+  /** A condition that gets a key plan. The keys are in both ranges. */
+  #namedKeys(): string {
+    const keys = Array.from({ length: 40 }, () => `k${randomInteger(this.#random, 100, 400)}`);
+    return `_key = ANY($${this.#parameters.push(keys)})`;
+  }
+
   #where(): string {
     return this.#oneOf(
       () => this.#condition(2),

@@ -204,6 +204,11 @@ export interface TransactionOperation extends BaseOperation<typeof OpKind.transa
    * key, and their results the same meaning. Default: the steps identify it. Not over HTTP.
    */
   readonly fingerprint?: Uint8Array | undefined;
+  /**
+   * Its idempotency key is that of a statement (ADR 0173). The record then has the kind `query`, and always has the response: a
+   * transaction with a larger one is refused. A repetition of a refused one gets the response of a failed check. Not over HTTP.
+   */
+  readonly isStatement?: boolean | undefined;
 }
 
 /** Finds the outcome of the write whose idempotency key is `key`. */

@@ -85,7 +85,7 @@ export const PatchFlag = {
   /** A key with a value keeps its expiry or its lease, so the time to live of the step applies only to a new one. */
   keepsExpiry: 32,
   /**
-   * The value is an `UPDATE`, a `DELETE` or an `INSERT … ON CONFLICT DO UPDATE` for this row: see `statement-step.ts`. The result
+   * The value is an `UPDATE`, a `DELETE` or an `INSERT` for this row: see `statement-step.ts`. The result
    * of the step is `found` if the statement has changed the row.
    */
   statement: 64,
@@ -227,6 +227,8 @@ export const OpFlag = {
   countOnly: 8,
   /** Get, in the same bit: also return a value that has expired but is not deleted yet. */
   includesExpired: 8,
+  /** Transaction, in the same bit: its idempotency key is that of a statement. See `TransactionOperation.isStatement`. */
+  isStatement: 8,
   /** Scan of the latest state: the response is a snapshot and has its revision for the following pages. */
   pinned: 16,
   /**

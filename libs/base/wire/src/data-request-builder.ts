@@ -35,6 +35,8 @@ export interface WriteOptions extends WriteWindow {
   readonly exceedsLimits?: boolean;
   /** See {@link OpFlag.isCompleteRestore}. */
   readonly isCompleteRestore?: boolean;
+  /** See {@link OpFlag.isStatement}. */
+  readonly isStatement?: boolean;
   /** Put: the time of expiry in milliseconds since 1970, in place of `ttlMs`; 0 = not given. */
   readonly expiresAtMs?: number;
   /** Put: at most CONTENT_TYPE_BYTES_MAX bytes. */
@@ -504,6 +506,7 @@ export class DataRequestBuilder implements PayloadSource {
       (options.briefRecord === true ? OpFlag.briefRecord : 0) |
       (options.exceedsLimits === true ? OpFlag.exceedsLimits : 0) |
       (options.isCompleteRestore === true ? OpFlag.isCompleteRestore : 0) |
+      (options.isStatement === true ? OpFlag.isStatement : 0) |
       (options.ttlByDefault === true ? OpFlag.ttlByDefault : 0) |
       (expiresAtMs === 0 ? 0 : OpFlag.expiresAt);
     const at = this.#op(kind, flags, range, keyspace, key, options.revision ?? 0, options.deadlineMs ?? 0);

@@ -276,6 +276,12 @@ export class DataRequestReader {
     return (this.#view.getUint8(this.#at(index) + OP.flags) & OpFlag.isCompleteRestore) !== 0;
   }
 
+  /** See {@link OpFlag.isStatement}. */
+  isStatement(index: number): boolean {
+    const flags = this.#view.getUint8(this.#at(index) + OP.flags);
+    return (flags & OpFlag.isStatement) !== 0 && this.kind(index) === OpKind.transaction;
+  }
+
   /** Write: the record of its idempotency key is kept for minutes instead of a day. */
   briefRecord(index: number): boolean {
     return (this.#view.getUint8(this.#at(index) + OP.flags) & OpFlag.briefRecord) !== 0;

@@ -25,6 +25,7 @@ export interface TouchedKey {
 
 /** The stored outcome of a write with an idempotency key: its first response. */
 export interface OperationRecord {
+  /** `query`: a transaction under the idempotency key of a statement. */
   readonly kind: OpKind;
   /** The error code of the response; undefined after a success. */
   readonly refusal: ErrorCode | undefined;

@@ -15,7 +15,7 @@ export {
   MUST_MATCH,
   StatementPatcher,
   toGuard,
-  isDeleteProgram,
+  withoutDeleteStatements,
 } from './apply/statement-patch.ts';
 export { verifyPrograms } from './apply/verify.ts';
 export { compileAssignment } from './evaluate/assignment.ts';

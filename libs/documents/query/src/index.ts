@@ -19,7 +19,7 @@ export { type ChangeOutline, outlineChange } from './change/change-outline.ts';
 export { planStatement } from './change/plan-statement.ts';
 export { ConditionCompiler } from './coordinator/condition-compiler.ts';
 export type { GlobalIndexes } from './coordinator/global-lookup.ts';
-export { QueryCoordinator } from './coordinator/query-coordinator.ts';
+export { type CoordinatorOptions, QueryCoordinator } from './coordinator/query-coordinator.ts';
 export { encodeStatementCursor } from './coordinator/statement-cursor.ts';
 export { findOperation, generateStatementKey } from './coordinator/statement-record.ts';
 export {

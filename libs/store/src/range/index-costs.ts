@@ -9,9 +9,22 @@ import {
 } from '@holdfast/index';
 import { Char } from '@holdfast/json';
 import type { Tree } from '@holdfast/lsm';
-import { createDocumentBudget, type Pacing } from '@holdfast/expression';
-import { OpKind, type Transaction, type TransactionStep, VALUE_BYTES_MAX } from '@holdfast/wire';
-import { patchDocument } from './state/writes/document-work.ts';
+import {
+  CostError,
+  createDocumentBudget,
+  type Pacing,
+  PatchError,
+  type Row,
+  StatementPatcher,
+} from '@holdfast/expression';
+import {
+  isStatementStep,
+  OpKind,
+  type Transaction,
+  type TransactionStep,
+  VALUE_BYTES_MAX,
+} from '@holdfast/wire';
+import { patchDocument, toRow } from './state/writes/document-work.ts';
 import type { PlannedWrite } from './state/writes/planned-write.ts';
 import { isMarkedPlainJson, readLease } from '../base/stored-value.ts';
 import {
@@ -144,20 +157,24 @@ export class IndexCosts {
     /** The documents of earlier writes, which later patches change. */
     const written = writes.length > 1 ? new BytesMap<Pick<RowWrite, 'value'>>() : undefined;
     const budget = createDocumentBudget('patching');
+    let statements: StatementPatcher | undefined;
     for (const { key, value: given, patchFlags, lease } of writes) {
       if (!this.concerns(key)) continue;
-      let old: Uint8Array | undefined;
+      let old: Row | undefined;
       // What the tree returns can be a view that is not valid after a turn.
-      const keep = (row: { readonly value: Uint8Array } | undefined): void => {
+      const keep = (row: { readonly revision: number; readonly value: Uint8Array } | undefined): void => {
         const stays = given === undefined && lease !== undefined && lease !== (row && readLease(row.value));
-        old = stays ? undefined : row && readDocument(row.value).slice();
+        old = stays ? undefined : row && toRow(key, { revision: row.revision, value: row.value.slice() });
       };
       const found = this.#tree.get(key);
       if (found instanceof Promise) yield found.then(keep);
       else keep(found);
       let value = given;
-      if (given !== undefined && patchFlags !== undefined) {
-        const before = (written?.get(key) ?? { value: old }).value;
+      if (given !== undefined && isStatementStep({ patchFlags })) {
+        statements ??= new StatementPatcher(budget, this.#pacing);
+        yield evaluateStatement(statements, given, key, old).then((document) => void (value = document));
+      } else if (given !== undefined && patchFlags !== undefined) {
+        const before = (written?.get(key) ?? { value: old?.bytes }).value;
         const patched = yield* patchDocument(
           before,
           given,
@@ -171,7 +188,7 @@ export class IndexCosts {
       }
       // A deletion with a lease may leave the document to later steps.
       if (given !== undefined || lease === undefined) written?.set(key, { value });
-      for (const document of [old, value])
+      for (const document of [old?.bytes, value])
         if (document !== undefined) steps += yield* this.#ofVersion(key, document);
       if (steps > stepsMax) break;
     }
@@ -227,6 +244,23 @@ export class IndexCosts {
       );
     }
     return passes * own;
+  }
+}
+
+/** The document of a row after a statement. If that fails, the row can still change until the step is applied. */
+async function evaluateStatement(
+  statements: StatementPatcher,
+  step: Uint8Array,
+  key: Uint8Array,
+  row: Row | undefined,
+): Promise<Uint8Array | undefined> {
+  try {
+    const effect = await statements.apply(step, decodeUserKey(key), row, VALUE_BYTES_MAX);
+    if (effect.kind === 'put') return effect.document;
+    return effect.kind === 'skip' ? row?.bytes : undefined;
+  } catch (error) {
+    if (!(error instanceof PatchError || error instanceof CostError)) throw error;
+    return row?.bytes;
   }
 }
 

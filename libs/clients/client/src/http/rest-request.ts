@@ -86,7 +86,7 @@ const MISSING: readonly (readonly [string, (operation: Operation) => boolean])[]
     'these idempotency keys',
     ({ idempotencyKey }) => idempotencyKey !== undefined && !fitsHeader(idempotencyKey),
   ],
-  ['fingerprints', ({ fingerprint }) => fingerprint !== undefined],
+  ['fingerprints', ({ fingerprint, isStatement }) => fingerprint !== undefined || isStatement === true],
   ['keyspaces by number', ({ fence }) => typeof fence?.keyspace === 'number'],
   ['fixed times of expiry', ({ ttlMs }) => typeof ttlMs === 'object'],
   [

@@ -1,5 +1,5 @@
-import { decodeUtf8, equalBytes, pureKernels } from '@holdfast/io';
-import { isJsonType, readStatementStep } from '@holdfast/wire';
+import { decodeUtf8, EMPTY_BYTES, equalBytes, pureKernels } from '@holdfast/io';
+import { isJsonType, isStatementStep, readStatementStep, type TransactionStep } from '@holdfast/wire';
 import { Compiler, type Test } from '../evaluate/compiler.ts';
 import { RowOrder } from '../evaluate/row-order.ts';
 import { FieldList, type Row, RowView } from '../evaluate/row-view.ts';
@@ -21,7 +21,7 @@ export const ATOMIC_ROWS_MAX = 500;
 /** Most fields that a statement sets or removes. */
 export const FIELDS_MAX = 64;
 
-/** A compiled statement that the ranges evaluate after a conflict, in bytes. A larger one is only retried. */
+/** A compiled statement that the ranges evaluate, in bytes. The coordinator evaluates a larger one itself. */
 const PATCHING_STATEMENT_BYTES_MAX = 256 * 1024;
 
 interface Selected {
@@ -30,7 +30,7 @@ interface Selected {
   readonly orderBy: readonly OrderItem[];
 }
 
-/** What an `UPDATE`, a `DELETE` or an `INSERT … ON CONFLICT DO UPDATE` does to one row. */
+/** What an `UPDATE`, a `DELETE` or an `INSERT` does to one row. */
 export type Change =
   | ({ readonly kind: 'delete' } & Selected)
   | ({ readonly kind: 'update' } & Selected & Update)
@@ -182,7 +182,15 @@ class CompiledChange {
   }
 }
 
-/** Whether the program of a statement step is that of a `DELETE`. Accepts any bytes. */
-export function isDeleteProgram(program: Uint8Array): boolean {
-  return unlessInvalid(() => CHANGE_PROGRAM.decode(program))?.body.kind === 'delete';
+/** The steps that are not those of a `DELETE` statement. Accepts any bytes. */
+export function withoutDeleteStatements(steps: readonly TransactionStep[]): readonly TransactionStep[] {
+  let [program, isDelete]: readonly [Uint8Array, boolean] = [EMPTY_BYTES, false];
+  return steps.filter((step) => {
+    if (!isStatementStep(step)) return true;
+    // The further steps of a statement omit it or repeat it.
+    const own = readStatementStep(step.value).statement;
+    if (own.length > 0 && !equalBytes(own, program))
+      [program, isDelete] = [own, unlessInvalid(() => CHANGE_PROGRAM.decode(own))?.body.kind === 'delete'];
+    return !isDelete;
+  });
 }

@@ -29,7 +29,7 @@ const DERIVED_PARTITIONS = 100;
  * @param table its position in a join
  */
 export function withRowKeys(condition: Expression, key: KeySchema | undefined, table?: number): Expression {
-  const implied = key && new KeyDeriver(key, condition.at, table).derive(condition);
+  const implied = key && new KeyDeriver(key, table).derive(condition);
   return implied === undefined ? condition : combine('and', [implied, ...listConjuncts(condition)]);
 }
 
@@ -39,9 +39,10 @@ class KeyDeriver {
   #keys = 0;
   #chars = 0;
 
-  constructor(key: KeySchema, at: number, table: number | undefined) {
+  constructor(key: KeySchema, table: number | undefined) {
     this.#key = key;
-    this.#column = { kind: 'column', name: '_key', at, ...(table !== undefined && { table }) };
+    // No `_key` of the text has this position: see `findChangedKeys`.
+    this.#column = { kind: 'column', name: '_key', at: 0, ...(table !== undefined && { table }) };
   }
 
   /** A condition on the key that every matching row satisfies; undefined if none is known. */

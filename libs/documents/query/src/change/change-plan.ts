@@ -12,7 +12,7 @@ import { Returning } from './returning.ts';
 export interface ChangePlan extends FieldChanges {
   readonly plan: RowsPlan;
   readonly insertion?: Insertion | undefined;
-  /** What the ranges evaluate after a conflict. An `INSERT` that updates nothing needs none, because its conflicts do not recur. */
+  /** What the ranges can evaluate. The general plan of an `INSERT` that updates nothing needs none, because its conflicts do not recur. */
   readonly change?: Change | undefined;
   /** Why the query of an INSERT has given no rows. It is thrown only after the records of earlier requests have been read. */
   readonly sourceError?: Error;

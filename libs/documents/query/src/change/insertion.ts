@@ -79,9 +79,13 @@ export class Insertion implements Composite<InsertionParts> {
 
   /** See `ChangePlan.change`. */
   get change(): Change | undefined {
-    if (typeof this.onConflict === 'string' || this.hasSource) return undefined;
+    return typeof this.onConflict === 'string' || this.hasSource ? undefined : this.toUpsert(this.onConflict);
+  }
+
+  /** The program that inserts the rows of VALUES, and applies this update to those that exist. */
+  toUpsert(update: Update): Change {
     const rows = this.#rows.map(({ assignments }, i) => ({ key: this.keys[i], assignments }));
-    return { kind: 'upsert', ...this.onConflict, rows };
+    return { kind: 'upsert', ...update, rows };
   }
 
   /** The document of a row of VALUES, by its position. @throws FieldError, CostError */

@@ -60,6 +60,11 @@ export class Returning implements Composite<ReturningParts> {
     return new Returning(parts);
   }
 
+  /** Each column is a field or a column of the row, so it cannot fail, and does not depend on the time. */
+  get onlyCopies(): boolean {
+    return this.parts.items.every(({ expression: { kind } }) => kind === 'path' || kind === 'column');
+  }
+
   /** @returns a JSON object @throws CostError */
   format(row: Omit<FoundRow, 'values'>, pacing: Pacing): string {
     if (this.#compiled === undefined) {

@@ -36,9 +36,9 @@ import {
   type GuardedKey,
   isEvaluatedResult,
   listEvaluatedWrites,
-  toEvaluatedOperation,
+  toEvaluatedTransaction,
 } from './evaluated-write.ts';
-import type { RequestScope } from './keyspace-reader.ts';
+import { checkDeadline, type RequestScope } from './keyspace-reader.ts';
 import type { AttemptRecords, Intent } from './statement-record.ts';
 import type { TransactionView } from './transaction-view.ts';
 import { toOperation } from './write-operation.ts';
@@ -145,14 +145,20 @@ export class AtomicChange {
   }
 
   /** The attempt for these rows, or for the first ones if they are too large for one transaction and may be divided. */
-  async plan(found: Selection): Promise<Attempt> {
+  async plan(found: Selection, isEvaluated = false): Promise<Attempt> {
     const prepared = await this.#tryPrepare(found);
     const through = prepared && 'excess' in prepared ? prepared.fitsThrough : undefined;
-    if (through === undefined || this.#statement.mustBeAtomic)
-      return { selection: found, intent: await this.#toIntent(found) };
-    const rows = found.rows.filter(({ key }) => compareBytes(key, through) <= 0);
-    const selection = { ...found, rows, through };
-    return { selection, intent: await this.#toIntent(selection) };
+    const selection =
+      through === undefined || this.#statement.mustBeAtomic
+        ? found
+        : { ...found, through, rows: found.rows.filter(({ key }) => compareBytes(key, through) <= 0) };
+    return { selection, intent: { ...(await this.#toIntent(selection)), isEvaluated } };
+  }
+
+  /** The writes for these rows; undefined if one of them fails, or they are too large. */
+  async listWrites(selection: Selection): Promise<readonly RowWrite[] | undefined> {
+    const prepared = await this.#tryPrepare(selection);
+    return prepared && 'writes' in prepared && prepared.failures.length === 0 ? prepared.writes : undefined;
   }
 
   async #toIntent(selection: Selection): Promise<Intent> {
@@ -186,7 +192,7 @@ export class AtomicChange {
       const intent = earlier ?? own.intent;
       let outcome =
         earlier === undefined
-          ? await this.#attempt(own.selection, attempt)
+          ? await this.#attempt(own, attempt)
           : await this.#repeat(earlier, attempt, first.selection.planned);
       const through = readThrough(intent);
       // Where not even the ranges can avoid the conflicts of a batch, fewer rows have fewer of them.
@@ -200,7 +206,10 @@ export class AtomicChange {
       if (outcome !== 'conflict') return [outcome, intent];
       beganMs = clock.monotonicMs();
       const rowsMax = shrinks ? Math.max(1, Math.ceil(intent.rowCount / 2)) : undefined;
-      own = await this.plan(await select({ keys: this.#keys, through, rowsMax }));
+      own = await this.plan(
+        await select({ keys: this.#keys, through, rowsMax }),
+        intent.isEvaluated !== true,
+      );
       earlier = await this.#attempts?.propose(attempt + 1, own.intent);
     }
   }
@@ -222,14 +231,14 @@ export class AtomicChange {
       : changedAll(changed, outcome.revision, []);
   }
 
-  async #attempt(selection: Selection, attempt: number): Promise<AttemptResult> {
+  async #attempt({ selection, intent }: Attempt, attempt: number): Promise<AttemptResult> {
     const { transaction, readable } = this.#statement;
     const prepared = await this.#prepare(selection);
     if ('excess' in prepared) return prepared;
     const { writes, failures } = prepared;
     if (failures.length > 0 || writes.length === 0) return unchanged(selection.revision, failures, readable);
     return transaction === undefined
-      ? this.#commit(selection, prepared, attempt)
+      ? this.#commit(selection, prepared, attempt, intent)
       : this.#buffer(selection, prepared, transaction);
   }
 
@@ -244,21 +253,30 @@ export class AtomicChange {
     const guarded = writes.map(({ key }) => ({ key, guard: MUST_MATCH }));
     const evaluated =
       transaction.isReadCommitted && planned.mustBeAtomic !== true
-        ? toEvaluatedOperation(planned, guarded)
+        ? toEvaluatedTransaction(planned, guarded)
         : undefined;
-    transaction.buffer(planned.plan.keyspace, writes, evaluated?.transaction.success);
+    transaction.buffer(planned.plan.keyspace, writes, evaluated?.success);
     return changedAll(writes.length, revision, rows);
   }
 
-  async #commit(selection: Selection, prepared: Prepared, attempt: number): Promise<AttemptResult> {
+  async #commit(
+    selection: Selection,
+    prepared: Prepared,
+    attempt: number,
+    { isEvaluated }: Intent,
+  ): Promise<AttemptResult> {
     const [{ planned }, { writes }] = [selection, prepared];
     // Only LIMIT lets other rows take the place of these. Otherwise a long search is not repeated, which shortens the next attempt.
     if (planned.insertion === undefined && planned.plan.limit === undefined)
       this.#keys = writes.map(({ key }) => ({ start: key, end: keySuccessor(key) }));
-    const evaluated = isEvaluated(attempt)
-      ? toEvaluatedOperation(planned, listGuardedKeys(selection, writes))
-      : undefined;
-    const result = await this.#send(evaluated ?? toOperation(writes), attempt);
+    const evaluated =
+      isEvaluated === true ? toEvaluatedTransaction(planned, listGuardedKeys(selection, writes)) : undefined;
+    const result = await this.#send(
+      evaluated
+        ? { kind: OpKind.transaction, key: writes[0].key, transaction: evaluated }
+        : toOperation(writes),
+      attempt,
+    );
     const wasEvaluated = evaluated !== undefined;
     if (result instanceof HoldfastError) {
       if (wasEvaluated && (await this.#isRefusedForGood(result, attempt))) return 'conflict';
@@ -333,7 +351,7 @@ export class AtomicChange {
     let outcome = await this.#attempts?.find(attempt);
     if (outcome === undefined || countChanged(outcome) === undefined) {
       const selection = await this.#selectAt(intent);
-      if (selection !== undefined) return this.#attempt(selection, attempt);
+      if (selection !== undefined) return this.#attempt({ selection, intent }, attempt);
       outcome ??= await this.#abort(intent, attempt);
     }
     const changed = outcome && countChanged(outcome);
@@ -518,18 +536,11 @@ export class AtomicChange {
     return this.#statement.endsAtMs - this.#statement.clock.monotonicMs();
   }
 
-  readonly #checkDeadline = (): void => {
-    if (this.#leftMs <= 0) throw new HoldfastError('HF_DEADLINE_EXCEEDED');
-  };
+  readonly #checkDeadline = (): void => checkDeadline(this.#statement);
 }
 
 function readThrough({ through }: Intent): Uint8Array | undefined {
   return through === undefined ? undefined : fromBase64(through);
-}
-
-/** All repetitions of a request must agree on this, so it depends on nothing else. */
-function isEvaluated(attempt: number): boolean {
-  return attempt % 2 === 1;
 }
 
 /** With `LIMIT`, another row has to take the place of one that no longer qualifies. Such a statement has a write for each row. */

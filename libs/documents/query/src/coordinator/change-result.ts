@@ -6,6 +6,7 @@ import {
   OpKind,
   readFailedStep,
   readTransactionAnswer,
+  type StepResult,
   type UniqueValueConflict,
 } from '@holdfast/wire';
 import { type RowFailure, type RowWrite, toRowError } from '../change/row-writes.ts';
@@ -107,6 +108,10 @@ export function countChanged({
     const detail = `the statement was applied at the revision ${revision}, but the rows of RETURNING are no longer available`;
     throw new HoldfastError('HF_COMPACTED', { detail, outcome: 'applied' });
   }
-  const { results } = readTransactionAnswer(payload);
+  return countResults(readTransactionAnswer(payload).results);
+}
+
+/** The number of rows that the steps of a transaction have changed. */
+export function countResults(results: readonly StepResult[]): number {
   return (results.some(isEvaluatedResult) ? results.filter(({ found }) => found) : results).length;
 }

@@ -7,11 +7,16 @@ import {
   type KeyInterval,
   keySuccessor,
 } from '@holdfast/io';
-import { revisionRefusal } from '@holdfast/transport';
-import { Consistency, HoldfastError } from '@holdfast/wire';
+import { type OpResult, revisionRefusal, type TransactionRequest } from '@holdfast/transport';
+import { Condition, Consistency, HoldfastError } from '@holdfast/wire';
 import type { PinnedBindings } from '../bind/bindings.ts';
 import type { PlannedStatement } from '../change/plan-statement.ts';
 import { readFoundRows } from '../change/row-writes.ts';
+import { type ChangedKeys, findChangedKeys } from '../change/changed-keys.ts';
+import { explainKeyWrite } from '../plan/explain.ts';
+import { FirstAttempt } from './first-attempt.ts';
+import { buildKeyWrite, readFirstResult, takesKeyPlan } from './key-write.ts';
+import { toTransaction } from './write-operation.ts';
 import { AtomicChange, type ChangingStatement, type Selection, type WantedRows } from './atomic-change.ts';
 import { asApplied, type ChangeResult } from './change-result.ts';
 import { InsertSourceRun } from './insert-source.ts';
@@ -55,6 +60,21 @@ function checkReadsLatest({ consistency = Consistency.strong, revision = 0 }: St
   throw new HoldfastError('HF_BAD_REQUEST', { detail });
 }
 
+/** @param repeatedSince a revision from before the first write, or 0 */
+function announceRepeatable(request: StatementRequest, repeatedSince: number): void {
+  const { idempotencyKey, idempotencyScope } = request;
+  if (idempotencyKey !== undefined)
+    request.onRepeatable?.({ idempotencyKey, idempotencyScope, repeatedSince });
+}
+
+/** A request with the idempotency key under which it writes. */
+interface OpenedRecord {
+  readonly scope: RequestScope;
+  /** Undefined without a key. */
+  readonly record: StatementRecord | undefined;
+  readonly attempt: FirstAttempt;
+}
+
 /** One request of an INSERT, UPDATE or DELETE. */
 export class ChangeRun {
   readonly #scope: RequestScope;
@@ -64,6 +84,8 @@ export class ChangeRun {
   readonly #rows: GrantedRows;
   readonly #reader: KeyspaceReader;
   readonly #source: InsertSourceRun | undefined;
+  /** Undefined inside a transaction. */
+  readonly #named: ChangedKeys | undefined;
   /** What a change has read: see `StatementPage.reads`. */
   #reads = 0;
   /** The size of the largest selection. The first one stays in memory while its rows are selected again. */
@@ -77,6 +99,7 @@ export class ChangeRun {
     this.#source = planned.insertion?.hasSource === true ? new InsertSourceRun(scope) : undefined;
     this.#reader = new KeyspaceReader(scope, rows);
     this.#rows = this.#reader.rows;
+    this.#named = scope.transaction ? undefined : findChangedKeys(prepared.parsed, planned);
   }
 
   page(cursor: StatementCursor | undefined): Promise<StatementPage> {
@@ -85,10 +108,7 @@ export class ChangeRun {
 
   async #page(cursor: StatementCursor | undefined): Promise<StatementPage> {
     const { explain } = this.#prepared.parsed;
-    if (explain === 'plan')
-      return (
-        this.#source?.explain(this.#prepared) ?? explainPlan(this.#scope, this.#reader, this.#planned.plan)
-      );
+    if (explain === 'plan') return this.#explain();
     if (explain === 'analyze') {
       const detail = 'EXPLAIN ANALYZE runs a SELECT only; EXPLAIN shows the plan of a change';
       throw new HoldfastError('HF_QUERY_INVALID', { detail });
@@ -98,6 +118,20 @@ export class ChangeRun {
     if (refusal !== undefined) throw refusal;
     this.#reader.id = cursor?.keyspaceId ?? this.#reader.id;
     return this.#change(cursor?.after);
+  }
+
+  async #explain(): Promise<StatementPage> {
+    if (this.#source !== undefined) return this.#source.explain(this.#prepared);
+    const steps = (await this.#planKeyWrite())?.success;
+    if (steps === undefined) return explainPlan(this.#scope, this.#reader, this.#planned.plan);
+    const plan = explainKeyWrite(steps.length, this.#named?.where);
+    return { rows: [], plan, revision: await this.#reader.latestRevision() };
+  }
+
+  #planKeyWrite(): Promise<TransactionRequest | undefined> | undefined {
+    const [scope, planned, named] = [this.#scope, this.#planned, this.#named];
+    const isPossible = named !== undefined && takesKeyPlan(scope, planned, named, this.#rows);
+    return isPossible ? buildKeyWrite(scope, planned, named) : undefined;
   }
 
   get #mustBeAtomic(): boolean {
@@ -115,10 +149,25 @@ export class ChangeRun {
       const detail = 'the statement is one transaction: it takes no cursor, and atomic cannot be false';
       throw new HoldfastError('HF_BAD_REQUEST', { detail });
     }
+    const opened = this.#open(this.#scope);
+    const { schemaError } = this.#prepared;
+    if (schemaError !== undefined) {
+      const earlier = await opened.attempt.abort();
+      if (earlier === undefined) throw schemaError;
+      return this.#toFirstResult(earlier);
+    }
+    const keyWrite = await this.#planKeyWrite();
+    if (keyWrite !== undefined) {
+      this.#reads += keyWrite.success.length;
+      announceRepeatable(this.#scope.request, 0);
+      const response = await opened.attempt.commit(keyWrite);
+      if (response !== undefined) return this.#toFirstResult(response);
+    }
     const select = (wanted: WantedRows): Promise<Selection> => this.#selectChanged(after, wanted);
     const first = await select({});
     const { batches, request } = this.#scope;
-    const write = (): Promise<StatementPage> => this.#write(first, select);
+    const write = (): Promise<StatementPage> =>
+      this.#write(this.#makeRepeatable(opened, first), first, select);
     const waits = this.#isBatch(first.through) && first.rows.length > 0;
     const page = await (waits ? batches.run(request.tenant, remainingMs(this.#scope), write) : write());
     return { ...page, reads: this.#reads };
@@ -128,10 +177,23 @@ export class ChangeRun {
     return !this.#mustBeAtomic && (through !== undefined || !this.#mayBeAtomic);
   }
 
-  async #write(first: Selection, select: ChangingStatement['select']): Promise<StatementPage> {
-    const scope = this.#makeRepeatable(first);
+  #open(scope: RequestScope): OpenedRecord {
+    const record = openRecord(scope, this.#rows, this.#prepared, this.#named?.greatest);
+    return { scope, record, attempt: new FirstAttempt(scope, this.#reader, record) };
+  }
+
+  #toFirstResult(response: OpResult): StatementPage {
+    return { ...readFirstResult(this.#scope, this.#planned, this.#named, response), reads: this.#reads };
+  }
+
+  async #write(
+    opened: OpenedRecord,
+    first: Selection,
+    select: ChangingStatement['select'],
+  ): Promise<StatementPage> {
+    const { scope, record } = opened;
     const { keyspace, keys, writable = keys, onDenied } = this.#rows;
-    const [record, keyspaceId] = [openRecord(scope, this.#rows, this.#prepared), this.#keyspaceId];
+    const keyspaceId = this.#keyspaceId;
     const change = new AtomicChange({
       ...scope,
       attempts: record?.openAttempts(keyspaceId),
@@ -147,7 +209,9 @@ export class ChangeRun {
       },
       select,
     });
-    const attempt = await change.plan(first);
+    const ended = await this.#endFirstAttempt(opened, change, first);
+    if (ended !== undefined && ended !== 'conflict') return this.#toFirstResult(ended);
+    const attempt = await change.plan(first, ended === 'conflict');
     const { intent, result: earlier } = (await record?.begin(keyspaceId, attempt.intent)) ?? {};
     if (earlier?.rows !== undefined) return { ...earlier, rows: earlier.rows };
     const [result, last] = await change.run(attempt, intent).catch((error: unknown) => {
@@ -158,17 +222,44 @@ export class ChangeRun {
     return page;
   }
 
+  /**
+   * Commits the selected rows as the first attempt, which needs no intent, or else records that it has failed. That is possible if
+   * the number of the steps is the whole result, so that a repetition needs nothing but the record.
+   *
+   * @returns the response if the statement has ended with it
+   */
+  async #endFirstAttempt(
+    { record, attempt }: OpenedRecord,
+    change: AtomicChange,
+    selection: Selection,
+  ): Promise<OpResult | 'conflict' | undefined> {
+    if (record === undefined || (await record.checkKey(this.#keyspaceId))) return undefined;
+    if (this.#named !== undefined) return attempt.abort();
+    // No repetition of such a request can have committed a first attempt, so only a lookup needs its record.
+    if (this.#mustBeAtomic || !this.#mayBeAtomic) return record.isPublic ? attempt.abort() : undefined;
+    const { anchor } = record;
+    const writes = selection.through === undefined ? await change.listWrites(selection) : undefined;
+    if (writes === undefined || writes.some(({ key }) => compareBytes(key, anchor) >= 0))
+      return attempt.abort();
+    const { checks, ...steps } = toTransaction(writes);
+    const response = await attempt.commit({
+      ...steps,
+      checks: [...checks, { key: anchor, condition: Condition.absent }],
+    });
+    return response ?? (attempt.hasFailed ? 'conflict' : attempt.abort());
+  }
+
   /** Serves a caller that wants to repeat its request. Only a batch is worth the records of a generated key. */
-  #makeRepeatable({ through, revision }: Selection): RequestScope {
+  #makeRepeatable(opened: OpenedRecord, { through, revision }: Selection): OpenedRecord {
     const { request, random } = this.#scope;
-    if (request.onRepeatable === undefined) return this.#scope;
-    const needsKey = request.idempotencyKey === undefined && this.#isBatch(through);
+    const needsKey =
+      request.onRepeatable !== undefined && opened.record === undefined && this.#isBatch(through);
     const keyed =
-      needsKey && random !== undefined ? { ...request, ...generateStatementKey(random) } : request;
-    const { idempotencyKey, idempotencyScope } = keyed;
-    if (idempotencyKey !== undefined)
-      request.onRepeatable({ idempotencyKey, idempotencyScope, repeatedSince: revision });
-    return { ...this.#scope, request: keyed };
+      needsKey && random !== undefined
+        ? this.#open({ ...this.#scope, request: { ...request, ...generateStatementKey(random) } })
+        : opened;
+    announceRepeatable(keyed.scope.request, revision);
+    return keyed;
   }
 
   /** The cursor names the records of the next batch, so it depends only on the intent, which all repetitions share. */
@@ -280,12 +371,13 @@ export function openRecord(
   scope: RequestScope,
   rows: GrantedRows,
   { granted }: ParsedRequest,
+  named?: Uint8Array,
 ): StatementRecord | undefined {
   const [, ...sources] = granted.values();
   const { transport, request } = scope;
   return (
     request.idempotencyKey &&
-    new StatementRecord(transport, request, request.idempotencyKey, [rows, ...sources], () =>
+    new StatementRecord(transport, request, request.idempotencyKey, [rows, ...sources], named, () =>
       remainingMs(scope),
     )
   );

@@ -1,6 +1,6 @@
 import { CHANGE_PROGRAM, unlessInvalid } from '@holdfast/expression';
 import { EMPTY_BYTES, keyText } from '@holdfast/io';
-import type { Exact, OperationWithout, RequestedStep, TransactionOperation } from '@holdfast/transport';
+import type { RequestedStep, TransactionRequest } from '@holdfast/transport';
 import { encodeStatementStep, OpKind, PatchFlag, type StepResult } from '@holdfast/wire';
 import type { PlannedStatement } from '../change/plan-statement.ts';
 import type { RowWrite } from '../change/row-writes.ts';
@@ -17,10 +17,10 @@ export interface GuardedKey {
  *
  * @param rows at least one
  */
-export function toEvaluatedOperation(
+export function toEvaluatedTransaction(
   { kind, change, returning }: PlannedStatement,
   rows: readonly GuardedKey[],
-): OperationWithout<'keyspace', Exact<TransactionOperation>> | undefined {
+): TransactionRequest | undefined {
   const statement = change && unlessInvalid(() => CHANGE_PROGRAM.encode(change));
   if (statement === undefined) return undefined;
   const returned = kind === 'delete' ? PatchFlag.returnsOld : PatchFlag.returnsNew;
@@ -29,7 +29,7 @@ export function toEvaluatedOperation(
     const value = encodeStatementStep({ guard, statement: i === 0 ? statement : EMPTY_BYTES });
     return { kind: OpKind.put, key, value, patchFlags };
   });
-  return { kind: OpKind.transaction, key: rows[0].key, transaction: { checks: [], success, failure: [] } };
+  return { checks: [], success, failure: [] };
 }
 
 /** Such a step has a content type or a value in its result, also if it has changed nothing. A put and a deletion have neither. */
@@ -38,10 +38,10 @@ export function isEvaluatedResult({ contentType, value }: StepResult): boolean {
 }
 
 /** What such a transaction has written. The documents are there only for a statement with `RETURNING`. */
-export function listEvaluatedWrites(
-  planned: readonly RowWrite[],
+export function listEvaluatedWrites<Planned extends Pick<RowWrite, 'key'>>(
+  planned: readonly Planned[],
   results: readonly StepResult[],
-): readonly RowWrite[] {
+): readonly (Planned & Omit<RowWrite, 'kind'>)[] {
   return results.flatMap(({ found, value: document, contentType, expiresAtMs, lease, revision }, i) =>
     found ? { ...planned[i], document, contentType: keyText(contentType), expiresAtMs, lease, revision } : [],
   );

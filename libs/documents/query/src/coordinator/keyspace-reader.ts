@@ -76,6 +76,11 @@ export function remainingMs({
   return isAbandoned?.() === true ? 1 : Math.max(1, endsAtMs - clock.monotonicMs());
 }
 
+/** @throws HoldfastError `HF_DEADLINE_EXCEEDED` */
+export function checkDeadline({ clock, endsAtMs }: Pick<RequestScope, 'clock' | 'endsAtMs'>): void {
+  if (endsAtMs <= clock.monotonicMs()) throw new HoldfastError('HF_DEADLINE_EXCEEDED');
+}
+
 export function toPageResources(
   scope: RequestScope,
   pause: Pause | undefined,

@@ -35,6 +35,8 @@ export interface PreparedStatement {
   readonly bound: FilledPlan | BoundStatement;
   /** The rows that exist for the caller, by the names of the keyspaces. */
   readonly granted: ReadonlyMap<string, GrantedRows>;
+  /** The current schemas refuse the change, so it is bound without them, and may only return the result of an earlier request. */
+  readonly schemaError?: QueryError;
 }
 
 export type ParsedRequest = Omit<PreparedStatement, 'pinned' | 'bound'>;
@@ -110,6 +112,17 @@ export function planPrepared({ parsed, bound }: PreparedStatement, pacing: Pacin
   const planned = planStatement(parsed.text, bound.statement);
   pacing.charge(planned.plan.steps);
   return planned;
+}
+
+/** See {@link PreparedStatement.schemaError}. */
+export async function bindUntyped(
+  request: ParsedRequest,
+  schemaError: QueryError,
+  pacing: Pacing,
+): Promise<PreparedStatement> {
+  const { parsed, parameters } = request;
+  const bound = await bindPaced(parsed, { parameters, nowMs: 0, types: undefined }, pacing);
+  return { ...request, bound, pinned: { nowMs: 0, times: [] }, schemaError };
 }
 
 /** Binds a statement with the current time and schemas. @throws HoldfastError, QueryError, CostError */

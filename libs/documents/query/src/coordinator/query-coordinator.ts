@@ -22,6 +22,7 @@ import {
 import {
   bindCurrent,
   bindPinned,
+  bindUntyped,
   isSchemaError,
   type ParsedRequest,
   parseRequest,
@@ -186,8 +187,9 @@ export class QueryCoordinator implements StatementRunner {
       const reader = new KeyspaceReader(scope, rows);
       await reader.confirm(0);
       const intent = await record.findIntent(reader.id, 0);
-      if (intent === undefined) throw error;
-      return bindPinned(request, intent.pinned, pacing);
+      if (intent !== undefined) return bindPinned(request, intent.pinned, pacing);
+      if (!(error instanceof QueryError && (await record.hasSucceededAtOnce()))) throw error;
+      return bindUntyped(request, error, pacing);
     }
   }
 }

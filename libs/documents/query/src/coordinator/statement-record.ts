@@ -20,6 +20,7 @@ import {
 } from '@holdfast/transport';
 import {
   Condition,
+  FINGERPRINT_BYTES,
   hasCode,
   HoldfastError,
   KEY_BYTES_MAX,
@@ -29,13 +30,12 @@ import {
 import type { PinnedBindings } from '../bind/bindings.ts';
 import type { ChangedRows, GrantedRows, StatementPage, StatementRequest } from './statement.ts';
 
-// A change can be many writes, each with an idempotency key that is derived from that of the statement. The statement
-// itself is recorded by two transactions that write nothing: one before its first row, under its own key, and one after its
-// last row. Both check a key that consists of this prefix and the digest of the statement, so a range rejects another
-// request under the same idempotency key as it does for any write. Each page has two more such transactions: one marks its
-// beginning, and the other keeps its result in the keys that it checks, which are the only free-form part of a record.
-// The beginning has the intent of the first attempt, and each further attempt records its own: see ADR 0106 and ADR 0143.
-const PREFIX = utf8('\0\0statement/');
+// The record under the idempotency key of a change is that of its `FirstAttempt`. If that has failed, the change can be many writes,
+// each with an idempotency key that is derived from that of the statement. Transactions that write nothing then record the intent of
+// each attempt (ADR 0106), the result of each page (ADR 0143), and the end of the statement. They keep their data in the keys that
+// they check, which are the only free-form part of a record. Each of those begins with the key of the statement: this prefix, which
+// is above all UTF-8, and the digest of the request.
+const PREFIX = concatBytes([new Uint8Array(8).fill(0xff), utf8('statement/')]);
 
 /** Longest wait for the other ranges, in milliseconds. A statement does not fail because a range that it does not use is down. */
 const LOOKUP_MS_MAX = 500;
@@ -59,6 +59,8 @@ export interface Intent {
   readonly isNarrowed: boolean;
   /** The last key of the interval of the batch, in base64url. Undefined: the statement ends with this transaction. */
   readonly through?: string | undefined;
+  /** The ranges evaluate the statement for the rows, if they can (ADR 0130). */
+  readonly isEvaluated?: boolean;
   readonly rowCount: number;
   /** The greatest key that the attempt writes, in base64url. Its range records the outcome. */
   readonly lastKey?: string | undefined;
@@ -92,15 +94,17 @@ export async function findOperation(
     if (next === undefined) break;
     record = next;
   }
-  if (record === undefined || statementKeyIn(record) === undefined) return record;
-  const end = await find(derivedKey('end', [idempotencyKey]));
+  if (record?.kind !== OpKind.query) return record;
+  const end = record.succeeded ? record : await find(derivedKey('end', [idempotencyKey]));
   return {
     ...record,
-    kind: OpKind.query,
+    refusal: undefined,
     succeeded: end !== undefined,
     revision: (end ?? record).revision,
+    counter: 0,
+    existed: false,
     payload: EMPTY_BYTES,
-    keys: record.keys.map((touched) => ({ ...touched, key: EMPTY_BYTES })),
+    keys: [{ ...record.keys[0], key: EMPTY_BYTES }],
   };
 }
 
@@ -112,6 +116,10 @@ export function generateStatementKey(random: Random): Idempotency {
 
 /** The records of a statement with an idempotency key. */
 export class StatementRecord {
+  /** Covers the text, the parameters and the grants. */
+  readonly fingerprint: Uint8Array;
+  /** The greatest key of the first attempt, whose range has the record of the idempotency key. */
+  readonly anchor: Uint8Array;
   readonly #transport: Transport;
   readonly #request: StatementRequest;
   readonly #idempotencyKey: Uint8Array;
@@ -121,6 +129,7 @@ export class StatementRecord {
 
   /**
    * @param granted the rows of the changed keyspace, and then those of its sources
+   * @param named the greatest key that the statement names, if it names any
    * @param leftMs the time until the deadline of the request
    */
   constructor(
@@ -128,6 +137,7 @@ export class StatementRecord {
     request: StatementRequest,
     idempotencyKey: Uint8Array,
     granted: readonly GrantedRows[],
+    named: Uint8Array | undefined,
     leftMs: () => number,
   ) {
     const [rows, ...sources] = granted;
@@ -142,6 +152,8 @@ export class StatementRecord {
     );
     const digest = pureKernels.sha256(utf8(JSON.stringify([request.text, request.parameters, rights])));
     this.#statementKey = concatBytes([PREFIX, digest]);
+    this.fingerprint = digest.subarray(0, FINGERPRINT_BYTES);
+    this.anchor = named ?? this.#statementKey;
   }
 
   openAttempts(keyspaceId: number): AttemptRecords {
@@ -154,27 +166,37 @@ export class StatementRecord {
   }
 
   /**
-   * Call this before the rows of a page are changed.
+   * Asks all ranges for the idempotency key of a statement that names no keys. Its own range detects only the requests that it has got.
+   *
+   * @returns whether it has found that the first attempt has failed in this keyspace
+   * @throws HoldfastError `HF_IDEMPOTENCY_MISMATCH` when the key belongs to another request
+   */
+  async checkKey(keyspaceId: number): Promise<boolean> {
+    if (this.#request.idempotencyScope !== undefined || this.anchor !== this.#statementKey) return false;
+    const lookupMs = Math.min(LOOKUP_MS_MAX, Math.ceil(this.#leftMs() / 4));
+    const earlier = await this.#find(this.#idempotencyKey, lookupMs).catch(ignoreFailure);
+    if (earlier === undefined) return false;
+    const anchor = earlier.keys.find(({ key }) => equalBytes(key, this.anchor));
+    if (anchor === undefined) throw new HoldfastError('HF_IDEMPOTENCY_MISMATCH');
+    return anchor.keyspace === keyspaceId && !earlier.succeeded;
+  }
+
+  /** Whether a statement with this idempotency key has ended with its first attempt. */
+  async hasSucceededAtOnce(): Promise<boolean> {
+    const record = await this.#find(this.#idempotencyKey, this.#leftMs());
+    return record?.kind === OpKind.query && record.succeeded;
+  }
+
+  /**
+   * Call this before the rows of a page are changed, and after the first attempt has failed.
    *
    * @returns what earlier requests have recorded: the intent of the first attempt, and the result if they have completed this
    * page. In that case, no row must be changed.
-   * @throws HoldfastError `HF_IDEMPOTENCY_MISMATCH` when the key belongs to another request
    */
   async begin(
     keyspaceId: number,
     intent: Intent,
   ): Promise<{ readonly intent?: Intent; readonly result?: PageResult }> {
-    const { idempotencyScope } = this.#request;
-    const lookupMs = Math.min(LOOKUP_MS_MAX, Math.ceil(this.#leftMs() / 4));
-    const earlier =
-      idempotencyScope !== undefined
-        ? undefined
-        : await this.#find(this.#idempotencyKey, lookupMs).catch(ignoreFailure);
-    const key = earlier && statementKeyIn(earlier);
-    if (earlier !== undefined && (key === undefined || !equalBytes(key, this.#statementKey))) {
-      throw new HoldfastError('HF_IDEMPOTENCY_MISMATCH');
-    }
-    if (this.#isPublic && earlier?.keys[0]?.keyspace !== keyspaceId) await this.#write(this.#idempotencyKey);
     const earlierIntent = await this.#propose(keyspaceId, 0, intent);
     // A lookup needs all ranges to prove that there is no result, so only a repeated page depends on one.
     if (earlierIntent === undefined) return {};
@@ -215,12 +237,12 @@ export class StatementRecord {
   }
 
   /** Nobody can reuse or look up a key that was generated for one call, so only the retries of its page need records. */
-  get #isPublic(): boolean {
+  get isPublic(): boolean {
     return this.#request.idempotencyScope !== 'long-call';
   }
 
   async #endAfter({ cursor }: PageResult): Promise<void> {
-    if (cursor === undefined && this.#isPublic)
+    if (cursor === undefined && this.isPublic)
       await this.#write(derivedKey('end', [this.#idempotencyKey])).catch(ignoreFailure);
   }
 
@@ -286,12 +308,6 @@ function encodeResult(result: PageResult): Uint8Array {
   return utf8(
     JSON.stringify({ ...result, rows: chars === 0 ? [] : undefined, changes: { ...changes, failures: [] } }),
   );
-}
-
-/** The key that identifies the statement of a record; undefined for the record of any other request. */
-function statementKeyIn({ kind, keys }: OperationRecord): Uint8Array | undefined {
-  const key = kind === OpKind.transaction && keys.length === 1 ? keys[0]?.key : undefined;
-  return key !== undefined && equalBytes(key.subarray(0, PREFIX.length), PREFIX) ? key : undefined;
 }
 
 function derivedKey(

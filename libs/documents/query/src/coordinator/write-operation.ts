@@ -8,6 +8,7 @@ import {
   type RequestedCheck,
   type RequestedStep,
   type TransactionOperation,
+  type TransactionRequest,
 } from '@holdfast/transport';
 import { Condition, KEEP_TTL, OpKind } from '@holdfast/wire';
 import type { RowWrite } from '../change/row-writes.ts';
@@ -28,8 +29,12 @@ export function toOperation(
       ? { ...write, ...keepLifetime(first) }
       : write;
   }
-  const transaction = { checks: writes.map(toCheck), success: writes.map(toStep), failure: [] };
-  return { kind: OpKind.transaction, key: first.key, transaction };
+  return { kind: OpKind.transaction, key: first.key, transaction: toTransaction(writes) };
+}
+
+/** As {@link toOperation}, for any number of writes. */
+export function toTransaction(writes: readonly RowWrite[]): TransactionRequest {
+  return { checks: writes.map(toCheck), success: writes.map(toStep), failure: [] };
 }
 
 /** The options of a put that keep the expiry or the lease of a row. Its condition must guarantee that the row is unchanged. */

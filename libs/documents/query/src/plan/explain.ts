@@ -1,4 +1,4 @@
-import type { OrderItem } from '@holdfast/expression';
+import type { Expression, OrderItem } from '@holdfast/expression';
 import { formatIndexField } from '@holdfast/index';
 import { formatExpression } from '../bind/format-expression.ts';
 import type { GlobalIndex } from './global-path.ts';
@@ -37,6 +37,14 @@ export function explainPlan(plan: SelectPlan, access: AccessPath, hasEstimates: 
 /** Describes a statement that asks only the ranges of the rows that a global or unique index has found. */
 export function explainGlobalPlan(plan: SelectPlan, index: GlobalIndex): PlanStep {
   return explainAbove(plan, { step: 'rows by key', from: [explainGlobalIndex(index)] }, false);
+}
+
+/** Describes the key plan of a change. @param where the condition that the ranges evaluate for each row */
+export function explainKeyWrite(keys: number, where: Expression | undefined): PlanStep {
+  const step = { step: 'key write', detail: keys === 1 ? '1 key' : `${keys} keys` };
+  return where === undefined
+    ? step
+    : { ...step, from: [{ step: 'filter', detail: formatExpression(where) }] };
 }
 
 /** @param found the number of its rows, for EXPLAIN ANALYZE */

@@ -73,7 +73,7 @@ it('an idempotency key belongs to one statement, whose outcome can be looked up'
   const permit = () => ({ keyspace: 'once', keys: [{ start: utf8('b'), end: utf8('c') }] });
   expect(await failure(client.statements.page({ ...request, permit }))).toMatchObject(mismatch);
   expect(await failure(change(text, 'of a put'))).toMatchObject(mismatch);
-  expect(await failure(rows.set('a', 0, { idempotencyKey: 'raise' }))).toMatchObject(mismatch);
+  expect(await failure(rows.set('z', 0, { idempotencyKey: 'raise' }))).toMatchObject(mismatch);
   expect(await within(client.query('SELECT n FROM once WHERE n > 0').all())).toEqual([{ n: 2 }, { n: 2 }]);
 });
 

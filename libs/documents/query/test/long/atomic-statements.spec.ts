@@ -4,7 +4,7 @@ import { type Clock, decodeUtf8, utf8 } from '@holdfast/io';
 import { QueryCoordinator, type StatementPage, type StatementRequest } from '@holdfast/query';
 import { SimulatedCluster } from '@holdfast/sim';
 import type { Operation, OpSink, Transport } from '@holdfast/transport';
-import { HoldfastError } from '@holdfast/wire';
+import { HoldfastError, OpKind } from '@holdfast/wire';
 import { beforeAll, describe, expect, it } from 'vitest';
 
 const cluster = new SimulatedCluster({ skewMsMax: 50 });
@@ -301,7 +301,9 @@ describe('a repetition with the same idempotency key', () => {
   async function holdWrite(given: StatementRequest): Promise<() => Promise<StatementPage>> {
     const [held, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const submit = (operation: Operation, sink: OpSink, tag: number): undefined => {
-      if (decodeUtf8(operation.idempotencyKey ?? utf8(''))?.startsWith('query-attempt-') === true) {
+      const { kind, transaction, idempotencyKey = utf8('') } = operation;
+      const isFirstAttempt = kind === OpKind.transaction && transaction.success.length > 0;
+      if (isFirstAttempt || decodeUtf8(idempotencyKey)?.startsWith('query-attempt-') === true) {
         held.resolve();
         void released.promise.then(() => client.submit(operation, sink, tag));
       } else client.submit(operation, sink, tag);
@@ -457,13 +459,13 @@ describe('a repetition with the same idempotency key', () => {
     expect((await resume()).changes).toMatchObject({ changed: 1 });
   });
 
-  it.each([['a'], ['a', 'z']])(
-    'a delayed attempt whose revision has gone is not applied beside its successor',
-    async (...keys) => {
-      const name = `overtaken${keys.length}`;
+  it.each([['a'], ['a', 'z']].flatMap((keys) => [{ keys }, { keys, atomic: false as const }]))(
+    'a delayed attempt whose revision has gone is not applied beside its successor: %j',
+    async ({ keys, ...options }) => {
+      const name = `overtaken${keys.length}${'atomic' in options ? '_in_batches' : ''}`;
       await create(name, Object.fromEntries(keys.map((key) => [key, { n: 0 }])));
       await within(client.keyspaces.update(name, { retentionMs: 1_000 }));
-      const given = request(`UPDATE ${name} SET n = n + 1 WHERE n >= 0`);
+      const given = { ...request(`UPDATE ${name} SET n = n + 1 WHERE n >= 0`), ...options };
       const resumeFirst = await holdWrite(given);
       for (let i = 0; i < 12; i++) {
         await cluster.pass(60_000);
@@ -480,7 +482,7 @@ describe('a repetition with the same idempotency key', () => {
     await within(client.keyspaces.create('late', { retentionMs: 1_000 }));
     const rows = client.keyspace('late');
     await within(rows.set('a', { n: 0 }));
-    const text = 'UPDATE late SET n = n + 1 WHERE n >= 0';
+    const text = 'UPDATE late SET n = n + 1 WHERE n >= 0 LIMIT 1';
     await interrupt(text, 2);
     for (let i = 0; i < 12; i++) {
       await cluster.pass(60_000);

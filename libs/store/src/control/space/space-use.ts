@@ -1,5 +1,7 @@
+import { withoutDeleteStatements } from '@holdfast/expression';
 import {
   allSteps,
+  findReturned,
   OpKind,
   StepKind,
   type Transaction,
@@ -7,6 +9,7 @@ import {
   VALUE_BYTES_MAX,
 } from '@holdfast/wire';
 import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
+import { RECORD_PAYLOAD_BYTES_MAX } from '../../range/state/writes/idempotency-record.ts';
 import type { WriteClass } from './growth-budget.ts';
 
 /**
@@ -36,7 +39,7 @@ export function classifyTransaction(
   isPart: boolean,
 ): SpaceUse {
   const steps = allSteps(transaction);
-  const writes = steps.filter(
+  const writes = withoutDeleteStatements(steps).filter(
     ({ kind, keyspace }) => kind !== OpKind.get && kind !== OpKind.delete && keyspace !== SYSTEM_KEYSPACE,
   );
   const has = (wanted: TransactionStep['kind']): boolean => writes.some(({ kind }) => kind === wanted);
@@ -75,9 +78,10 @@ export function estimateTransaction(
   const steps = allSteps(transaction);
   const ofUsers = steps.filter(({ keyspace, lease }) => lease === undefined && !isInternal(keyspace));
   const values = isPart ? 0 : ofUsers.filter(({ kind }) => kind === OpKind.get).length;
+  const returnedBytes = !isPart && steps.some(findReturned) ? RECORD_PAYLOAD_BYTES_MAX : 0;
   const bytes = [...transaction.checks, ...steps].reduce(
     (sum, { key, value }) => sum + estimateDeletion(key.length) + value.length,
-    values * VALUE_BYTES_MAX + ROW_BYTES,
+    values * VALUE_BYTES_MAX + returnedBytes + ROW_BYTES,
   );
   if (isRecorded || values > 0) return { kind: 'recorded', bytes };
   if (use === 'moves') return { kind: 'move', bytes };

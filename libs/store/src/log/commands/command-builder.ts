@@ -169,8 +169,9 @@ export class CommandBuilder {
   }
 
   /** Applies the next op at most once. Its outcome is stored under `key` until `expiresAtMs`. */
-  idempotencyKey(key: Uint8Array, fingerprint: Uint8Array, expiresAtMs: number): void {
-    const at = this.#openRaw(MutationKind.idempotencyKey, key, fingerprint.length + MOMENT_BYTES, 0);
+  idempotencyKey(key: Uint8Array, fingerprint: Uint8Array, expiresAtMs: number, isStatement = false): void {
+    const kindByte = MutationKind.idempotencyKey | (isStatement ? RETURN_EXISTED_BIT : 0);
+    const at = this.#openRaw(kindByte, key, fingerprint.length + MOMENT_BYTES, 0);
     this.#bytes.set(fingerprint, at);
     writeU53(this.#view, at + fingerprint.length, expiresAtMs);
     this.#length = at + fingerprint.length + MOMENT_BYTES;
@@ -314,8 +315,8 @@ export class CommandBuilder {
   }
 
   /** An op whose key is already a tree key. */
-  #openRaw(kind: MutationKind, key: Uint8Array, valueBytes: number, revision: number): number {
-    const at = this.#openOp(kind, key.length, valueBytes, ConditionKind.none, revision);
+  #openRaw(kindByte: number, key: Uint8Array, valueBytes: number, revision: number): number {
+    const at = this.#openOp(kindByte, key.length, valueBytes, ConditionKind.none, revision);
     this.#bytes.set(key, at);
     return at + key.length;
   }

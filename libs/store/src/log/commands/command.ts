@@ -45,7 +45,7 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * the u64 id of a lease: the deletion applies only to a key with that lease, and the increment attaches the counter to it.
  *
  * A fingerprint has 16 bytes. A write of a client session has none (`sequenced-key.ts` of `libs/base/wire`).
- * That can be a transaction of one step.
+ * That can be a transaction of one step. With bit 0x80, the idempotency key is that of a statement.
  *
  * The leader determines the end of a deletion so that each replica reads a bounded number of
  * versions; the highest bit of the limit then means that the request continues after that end.

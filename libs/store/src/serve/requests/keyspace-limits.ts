@@ -10,11 +10,8 @@ import {
   type TransactionStep,
   allSteps,
   writesValue,
-  isStatementStep,
-  readStatementStep,
 } from '@holdfast/wire';
-import { EMPTY_BYTES, equalBytes } from '@holdfast/io';
-import { isDeleteProgram } from '@holdfast/expression';
+import { withoutDeleteStatements } from '@holdfast/expression';
 import { toTransaction } from '../../control/transactions/to-transaction.ts';
 import type { Catalog } from '../../control/membership/catalog.ts';
 
@@ -48,18 +45,14 @@ export function findExcess(
     const step = { kind, keyspace: reader.keyspaceId(op), key: reader.key(op), value: reader.value(op) };
     return excessOfStep(step, keyspaces.getLimits) ?? findQuotaExcess(step, keyspaces);
   }
-  let statement: Uint8Array = EMPTY_BYTES;
-  for (const step of allSteps(toTransaction(reader, op) ?? { success: [], failure: [] })) {
+  const steps = allSteps(toTransaction(reader, op) ?? { success: [], failure: [] });
+  let storing: ReadonlySet<TransactionStep> | undefined;
+  for (const step of steps) {
     const excess = excessOfStep(step, keyspaces.getLimits);
     if (excess !== undefined) return excess;
     const ofQuota = findQuotaExcess(step, keyspaces);
-    if (ofQuota === undefined) continue;
-    if (!isStatementStep(step)) return ofQuota;
-    // The further steps of a statement omit it or repeat it.
-    const own = readStatementStep(step.value).statement;
-    if (own.length > 0 ? !equalBytes(own, statement) && !isDeleteProgram(own) : statement.length === 0)
+    if (ofQuota !== undefined && (storing ??= new Set(withoutDeleteStatements(steps))).has(step))
       return ofQuota;
-    if (own.length > 0) statement = own;
   }
   return undefined;
 }

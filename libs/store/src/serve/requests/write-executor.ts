@@ -377,7 +377,8 @@ export class WriteExecutor implements WriteProposer {
     const expiresAtMs = this.#context.time.computeExpiry(windowMs);
     const key = reader.idempotencyKey(op);
     const isInSession = isSequencedKey(key) && takesSession(reader, op);
-    command.idempotencyKey(key, isInSession ? EMPTY_BYTES : this.#fingerprints.of(reader, op), expiresAtMs);
+    const fingerprint = isInSession ? EMPTY_BYTES : this.#fingerprints.of(reader, op);
+    command.idempotencyKey(key, fingerprint, expiresAtMs, reader.isStatement(op));
     return command;
   }
 
@@ -434,9 +435,10 @@ export class WriteExecutor implements WriteProposer {
   }
 }
 
-/** Undefined unless the operation is a transaction that writes nothing. */
+/** Undefined unless the operation is a transaction that writes nothing, and needs no record. A statement depends on its record. */
 function toReadOnly(reader: DataRequestReader, op: number): Transaction | undefined {
-  const transaction = reader.kind(op) === OpKind.transaction ? toTransaction(reader, op) : undefined;
+  const isPlain = reader.kind(op) === OpKind.transaction && !reader.isStatement(op);
+  const transaction = isPlain ? toTransaction(reader, op) : undefined;
   return transaction !== undefined && isReadOnly(transaction) ? transaction : undefined;
 }
 

@@ -34,7 +34,7 @@ export const WEIGHTS: Readonly<Record<OperationName, number>> = {
   select: 12,
   'paged select': 4,
   'insert statement': 1,
-  'update statement': 2,
+  'update statement': 4,
   'delete statement': 1,
   'range deletion': 1,
   watch: 2,
@@ -151,16 +151,20 @@ export class Generator {
       case 'update statement':
       case 'delete statement': {
         const isUpdate = operation === 'update statement';
-        const where = isUpdate
+        const keyspace = this.#keyspace();
+        const searched = isUpdate
           ? this.#fieldTest()
           : this.#and({ test: 'a-in', values: [this.#a()] }, this.#fieldTest());
+        const low = this.#pick([0, 0, this.#a()]);
+        const named = this.#and(this.#keyTest(keyspace), { test: 'a-between', low, high: A_VALUES });
+        const where = this.#pick([searched, named]);
         const update = isUpdate
           ? { id: this.#knowledge.nextId(), shift: this.#pick([0, 0, 1, 7]) }
           : undefined;
         return {
           operation,
           mutation: {
-            keyspace: this.#keyspace(),
+            keyspace,
             where,
             update,
             limit: this.#maybe(0.25, () => this.#integer(1, 3)),
@@ -366,6 +370,10 @@ export class Generator {
     ]);
   }
 
+  #keyTest(keyspace: KeyspaceName): Predicate {
+    return { test: 'key-in', keys: this.#some(1, 3, () => this.#key(keyspace).key) };
+  }
+
   #and(left: Predicate, right: Predicate): Predicate {
     return { test: 'and', left, right };
   }
@@ -385,6 +393,7 @@ export class Generator {
       either,
       this.#and(field, this.#fieldTest()),
       this.#and(field, bound),
+      this.#keyTest(keyspace),
     ];
     const where = this.#pick(isPaged ? conditions : [...conditions, bound, undefined, undefined]);
     const rows = ['documents', 'covered'] as const;

@@ -77,6 +77,7 @@ export class PendingOp
   needsNewMap = false;
   ignoresLimits = false;
   isCompleteRestore = false;
+  isStatement = false;
   /** The idempotency key belongs to this call only. */
   briefRecord = false;
   /** The idempotency key belongs to this call, which can outlast a brief record. */
@@ -226,6 +227,7 @@ export class PendingOp
     this.ttlByDefault = ttlMs === undefined && mayCreateKey(kind);
     this.exceedsLimits = false;
     this.isCompleteRestore = operation.isCompleteRestore === true;
+    this.isStatement = operation.isStatement === true;
     this.needsNewMap = operation.needsNewMap === true;
     this.ignoresLimits = operation.ignoresLimits === true;
     this.briefRecord = operation.idempotencyScope === 'call';

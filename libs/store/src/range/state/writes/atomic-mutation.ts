@@ -32,6 +32,8 @@ export interface IdempotencyKey {
   readonly recordExpiresAtMs: number;
   /** Set when the key is that of a write in a client session. */
   readonly sequenced: SequencedKey | undefined;
+  /** See `TransactionOperation.isStatement`. */
+  readonly isStatement?: boolean;
 }
 
 /** An atomic part of a command: all of it is applied at one revision, or nothing. */
@@ -85,10 +87,10 @@ export function readUnit(command: CommandReader): AtomicMutation {
 
 function readOnce(command: CommandReader): IdempotencyKey | undefined {
   if (command.kind !== MutationKind.idempotencyKey) return undefined;
-  const { key, fingerprint, recordExpiresAtMs } = command;
+  const { key, fingerprint, recordExpiresAtMs, returnsExisted: isStatement } = command;
   const more = command.next();
   assert(more, 'an op follows in the same command');
-  return { key, fingerprint, recordExpiresAtMs, sequenced: decodeSequencedKey(key) };
+  return { key, fingerprint, recordExpiresAtMs, isStatement, sequenced: decodeSequencedKey(key) };
 }
 
 /** The counterpart of `takesSequencedKey`. A transaction is in a session if its leader has given it no fingerprint. */

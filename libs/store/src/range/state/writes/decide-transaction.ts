@@ -20,6 +20,7 @@ import { ABSENT, type LiveVersion } from './command-overlay.ts';
 import { ConditionKind, MutationKind } from '../../../log/commands/command.ts';
 import type { Decision, ReadLive } from './decision.ts';
 import type { DocumentWork } from './document-work.ts';
+import { RECORD_PAYLOAD_BYTES_MAX } from './idempotency-record.ts';
 import { after } from '../indexes/paced-work.ts';
 import { APPLIED, isDocumentVerdict, type MutationOutcome, refused } from './outcome.ts';
 import { type PlannedWrite, putAtRevision } from './planned-write.ts';
@@ -73,7 +74,8 @@ export class TransactionEvaluator {
   }
 
   get #isTooLarge(): boolean {
-    return this.#answerBytes > TRANSACTION_BYTES_MAX;
+    const isStatement = this.#unit.idempotencyKey?.isStatement === true;
+    return this.#answerBytes > (isStatement ? RECORD_PAYLOAD_BYTES_MAX : TRANSACTION_BYTES_MAX);
   }
 
   #check(check: Step, live: LiveVersion): boolean | Promise<boolean> {

@@ -1,6 +1,7 @@
 import { EMPTY_BYTES, equalBytes, keyText, type Slab } from '@holdfast/io';
 import {
   encodeJoinedRecords,
+  encodeTransactionAnswer,
   FINGERPRINT_BYTES,
   JOINED_RECORDS_TYPE,
   KEY_BYTES_MAX,
@@ -15,6 +16,7 @@ import {
 } from '@holdfast/wire';
 import type { ClosedKeyspaces } from '../closed-keyspaces.ts';
 import {
+  APPLIED,
   DOCUMENT_VERDICTS,
   type DocumentVerdict,
   type MutationOutcome,
@@ -63,7 +65,7 @@ export function encodeIdempotencyRecord(
   slab: Slab,
 ): Uint8Array {
   const record: OperationRecord = {
-    kind: toOpKind(unit.kind),
+    kind: idempotencyKey.isStatement === true ? OpKind.query : toOpKind(unit.kind),
     refusal: outcome.verdict === 'applied' ? undefined : VERDICT_CODE[outcome.verdict],
     revision: outcome.revision,
     counter: outcome.counter,
@@ -183,6 +185,9 @@ function replayOne(stored: Uint8Array, repeated: Uint8Array): MutationOutcome | 
   const { fingerprint, record: bytes } = split(stored);
   if (!equalBytes(fingerprint, repeated)) return undefined;
   const record = readOperationRecord(bytes);
+  // The statement continues with its general plan, which finds the reason itself.
+  if (record.kind === OpKind.query && record.refusal !== undefined)
+    return { ...APPLIED, replayed: true, payload: encodeTransactionAnswer({ failedCheck: 0, results: [] }) };
   const lacksAnswer = record.kind === OpKind.transaction && record.payload.length === 0;
   return {
     verdict: lacksAnswer && record.refusal === undefined ? 'answer-not-kept' : toVerdict(record),

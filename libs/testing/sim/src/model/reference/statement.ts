@@ -9,6 +9,7 @@ export type Predicate =
   | { readonly test: 'a-between'; readonly low: number; readonly high: number }
   | ({ readonly test: 'dated' } & DatedRange)
   | { readonly test: 'a-in'; readonly values: readonly number[] }
+  | { readonly test: 'key-in'; readonly keys: readonly string[] }
   | {
       readonly test: 'b-equals' | 'mail-equals' | 'has-tag' | 'key-from' | 'key-below';
       readonly text: string;
@@ -115,6 +116,10 @@ function predicateToSql(predicate: Predicate, keyspace: KeyspaceName, parameters
       return `mail = ${bind(predicate.text)}`;
     case 'has-tag':
       return `${bind(predicate.text)} IN tags`;
+    case 'key-in':
+      return predicate.keys.length === 1
+        ? `_key = ${bind(predicate.keys[0])}`
+        : `_key IN ${bind(predicate.keys)}`;
     case 'key-from':
       return `_key >= ${bind(predicate.text)}`;
     case 'key-below':
@@ -145,6 +150,8 @@ export function matches(predicate: Predicate | undefined, key: string, value: Va
       return mail === predicate.text;
     case 'has-tag':
       return tags.includes(predicate.text);
+    case 'key-in':
+      return predicate.keys.includes(key);
     case 'key-from':
       return key >= predicate.text;
     case 'key-below':

@@ -433,7 +433,7 @@ const TransactionRequest_acd9 = is.object({
   reschedule: is.arrayOf(Object_928e),
   success: is.arrayOf(RequestedStep_4159),
 }, 'checks', 'failure', 'success');
-const Variant_6e8b = is.object({
+const Variant_2844 = is.object({
   afterRevision: is.number,
   beforeRevision: is.number,
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
@@ -444,6 +444,7 @@ const Variant_6e8b = is.object({
   idempotencyScope: is.oneOf("call", "long-call"),
   ignoresLimits: is.boolean,
   isCompleteRestore: is.boolean,
+  isStatement: is.boolean,
   key: is.byteArray,
   keyspace: REFINED['BaseOperation.keyspace'],
   keyspaceId: is.number,
@@ -529,7 +530,7 @@ const Variant_8ed3 = is.object({
   trace: OperationTrace_d852,
   value: is.byteArray,
 }, 'key', 'keyspace', 'kind', 'value');
-const Variants_370a = is.byKind({
+const Variants_5bbd = is.byKind({
   10: Variant_3b63,
   11: Variant_3b63,
   12: Variant_5651,
@@ -549,7 +550,7 @@ const Variants_370a = is.byKind({
   4: Variant_abc1,
   5: Variant_7532,
   6: Variant_8cbe,
-  7: Variant_6e8b,
+  7: Variant_2844,
   8: Variant_5365,
   9: Variant_dbbf,
 });
@@ -1305,7 +1306,7 @@ export const CLIENT = {
   queues: throws({ options: is.optional(Object_81b1) }),
   batch: throws({  }),
   operation: rejects({ idempotencyKey: is.unicode, options: is.optional(CallOptions_1bec) }),
-  execute: rejects({ operation: Variants_370a, signal: is.optional(AbortSignalLike_a4c7) }),
+  execute: rejects({ operation: Variants_5bbd, signal: is.optional(AbortSignalLike_a4c7) }),
   watch: throws({ query: WatchQuery_80fe, sink: WatchSink_0357 }),
 };
 export const STATEMENTS = {
@@ -1556,10 +1557,10 @@ export const REPLICAS = {
   compact: rejects({ keyspace: REFINED['KeyspaceId'], node: REFINED['NodeId'], name: is.unicode, options: is.optional(CallOptions_1bec) }),
   skipEntry: rejects({ range: REFINED['RangeId'], entry: REFINED['skipEntry(entry)'], options: is.optional(SkipEntryOptions_dca3) }),
 };
-export const SUBMIT = throws({ operation: Variants_370a, sink: OpSink_566c, tag: is.optional(is.number) });
+export const SUBMIT = throws({ operation: Variants_5bbd, sink: OpSink_566c, tag: is.optional(is.number) });
 export const IN_ORDER = {
   cancel: throws({ ticket: REFINED['cancel(ticket)'], serial: is.number, cause: is.anything }),
-  submit: throws({ operation: Variants_370a, sink: OpSink_566c, tag: is.number }),
+  submit: throws({ operation: Variants_5bbd, sink: OpSink_566c, tag: is.number }),
 };
 export const SYNC_CLIENT = {
   keyspace: throws({ name: is.unicode, codec: is.optional(REFINED['Codec']) }),

@@ -76,6 +76,10 @@ describe('POST /v1/pipeline', () => {
     { method: 'GET', target: `${KEYS}/absent` },
     { method: 'GET', target: `${KEYS}/doc?consistency=nearly` },
     { method: 'GET', target: '/v1/keyspaces/absent/keys/doc' },
+    { method: 'GET', target: KEYS },
+    { method: 'GET', target: `${KEYS}?prefx=d` },
+    { method: 'GET', target: `${KEYS}?prefix=d&cursor=forged` },
+    { method: 'GET', target: '/v1/keyspaces/absent/keys?prefix=' },
     { method: 'PUT', target: `${KEYS}/doc?tll=5`, text: '' },
     { method: 'PUT', target: `${KEYS}/doc`, headers: { 'holdfast-ttl-ms': '5' }, text: '' },
     { method: 'PUT', target: `${KEYS}/doc`, headers: { 'if-none-match': '*' }, text: '' },
@@ -106,6 +110,17 @@ describe('POST /v1/pipeline', () => {
     expect(other).toMatchObject({ status: 200, value: { n: 1 } });
   });
 
+  it('lists and counts only the keys that the caller may read', async () => {
+    await cluster.http.put('own/listed', '1', JSON_TYPE);
+    const queries = ['prefix=own/listed', 'prefix=own/listed&count_only', 'prefix=doc'];
+    const requests = queries.map((query) => ({ ...valid, target: `${KEYS}?${query}` }));
+    expect(await send(requests, await createToken('lister'))).toMatchObject([
+      { status: 200, value: { rows: [{ key: 'own/listed', value: 1 }], count: 1 } },
+      { status: 200, value: { count: 1 } },
+      { status: 403 },
+    ]);
+  });
+
   it('labels its lines as text for a client that accepts nothing else', async () => {
     const request = {
       body: JSON.stringify({ requests: [valid] }),
@@ -129,11 +144,12 @@ describe('POST /v1/pipeline', () => {
         ...post('/v1/query', { query: 'SELECT * FROM "default"' }),
         headers: { ...JSON_TYPE, accept: 'application/x-ndjson' },
       },
+      { ...valid, target: `${KEYS}?prefix=`, headers: { accept: 'application/x-ndjson' } },
       post('/v1/pipeline', { requests: [valid] }),
     ]);
     expect(lines).toMatchObject([
       ...times(4, () => ({ status: 400 })),
-      ...times(3, () => ({ send_alone: true })),
+      ...times(4, () => ({ send_alone: true })),
     ]);
   });
 
@@ -201,6 +217,8 @@ describe('the client', () => {
       keys.atomic().set(`atomic/${i}`, i).commit(),
       db.query(`SELECT n FROM "default" WHERE _key = 'doc'`).all(),
       db.queue('kinds').enqueue(i),
+      Array.fromAsync(keys.scan({ prefix: 'doc' })),
+      keys.count({ prefix: 'doc' }),
     ]);
     const expected = [
       { value: { n: 1 } },
@@ -208,9 +226,11 @@ describe('the client', () => {
       { committed: true },
       [{ n: 1 }],
       { isDuplicate: false },
+      [{ key: 'doc', value: { n: 1 } }],
+      1,
     ];
     expect(await Promise.all(calls.flat())).toMatchObject(times(10, () => expected).flat());
-    expect([proxy.targets.includes('/v1/pipeline'), proxy.targets.length < 25]).toEqual([
+    expect([proxy.targets.includes('/v1/pipeline'), proxy.targets.length < 10]).toEqual([
       pipelining,
       pipelining,
     ]);

@@ -1,72 +1,74 @@
-import { createCipheriv, createDecipheriv, createHmac } from 'node:crypto';
+import { createCipheriv, createHmac, createSecretKey, type KeyObject, timingSafeEqual } from 'node:crypto';
 import { HoldfastError } from '@holdfast/wire';
 
 /** The length of the secret of a {@link CursorCipher}, in bytes. */
 export const CURSOR_SECRET_BYTES = 32;
 
-const ALGORITHM = 'aes-256-gcm';
-const SALT_BYTES = 16;
+const ALGORITHM = 'aes-256-ctr';
 const TAG_BYTES = 16;
-/** Each key encrypts a single message, so the nonce can be constant. */
-const NONCE = new Uint8Array(12);
+
+interface Keys {
+  readonly authentication: KeyObject;
+  readonly encryption: KeyObject;
+}
 
 /**
- * Encrypts and authenticates cursors with AES-256-GCM. A cursor is the base64url of:
+ * Encrypts and authenticates cursors with a synthetic IV (SIV; Rogaway and Shrimpton, Eurocrypt 2006). A cursor is the base64url of:
  *
  * ```
- *  0      16    32
- *  +------+-----+------------+
- *  | salt | tag | ciphertext |
- *  +------+-----+------------+
+ *  0     16
+ *  +-----+------------+
+ *  | tag | ciphertext |
+ *  +-----+------------+
  * ```
  *
- * The key of each cursor is derived from the secret and the salt, because a single key
- * is only good for 2^32 random nonces. The salt is an HMAC of the content, so a repeated request gets the same cursor.
+ * The tag is an HMAC-SHA256 of the scope and the content, and also the first counter block of AES-256-CTR. So a repeated request gets
+ * the same cursor, and the keys can be derived once: with random nonces, GCM would allow only 2^32 cursors for a key.
  */
 export class CursorCipher {
-  readonly #secrets: readonly Uint8Array[];
+  readonly #keys: readonly Keys[];
 
   /** @param secrets the first one seals, and all of them open */
   constructor(...secrets: readonly Uint8Array[]) {
-    this.#secrets = secrets;
+    this.#keys = secrets.map((secret) => ({
+      authentication: deriveKey(secret, 'authentication'),
+      encryption: deriveKey(secret, 'encryption'),
+    }));
   }
 
   /** @param scope describes the request, including its keyspace; the cursor is only valid with the same bytes */
   seal(scope: Uint8Array, content: Uint8Array): string {
-    const [secret] = this.#secrets;
-    const salt = hmac(secret, `salt ${scope.length} `)
-      .update(scope)
-      .update(content)
-      .digest()
-      .subarray(0, SALT_BYTES);
-    const cipher = createCipheriv(ALGORITHM, deriveKey(secret, salt), NONCE).setAAD(scope);
-    const ciphertext = Buffer.concat([cipher.update(content), cipher.final()]);
-    return Buffer.concat([salt, cipher.getAuthTag(), ciphertext]).toString('base64url');
+    const [keys] = this.#keys;
+    const tag = computeTag(keys, scope, content);
+    return Buffer.concat([tag, applyKeystream(keys, tag, content)]).toString('base64url');
   }
 
   /** @throws HoldfastError HF_BAD_REQUEST unless {@link seal} has made this cursor for the same scope. */
   open(scope: Uint8Array, cursor: string): Buffer {
     const bytes = Buffer.from(cursor, 'base64url');
-    if (bytes.length < SALT_BYTES + TAG_BYTES || bytes.toString('base64url') !== cursor) throw invalid();
-    for (const secret of this.#secrets) {
-      const decipher = createDecipheriv(ALGORITHM, deriveKey(secret, bytes.subarray(0, SALT_BYTES)), NONCE);
-      decipher.setAAD(scope).setAuthTag(bytes.subarray(SALT_BYTES, SALT_BYTES + TAG_BYTES));
-      try {
-        return Buffer.concat([decipher.update(bytes.subarray(SALT_BYTES + TAG_BYTES)), decipher.final()]);
-      } catch {
-        // During a rotation, another secret may have sealed it.
-      }
+    if (bytes.length < TAG_BYTES || bytes.toString('base64url') !== cursor) throw invalid();
+    const tag = bytes.subarray(0, TAG_BYTES);
+    // During a rotation, another secret may have sealed it.
+    for (const keys of this.#keys) {
+      const content = applyKeystream(keys, tag, bytes.subarray(TAG_BYTES));
+      if (timingSafeEqual(tag, computeTag(keys, scope, content))) return content;
     }
     throw invalid();
   }
 }
 
-function deriveKey(secret: Uint8Array, salt: Uint8Array): Buffer {
-  return hmac(secret, 'key ').update(salt).digest();
+function deriveKey(secret: Uint8Array, purpose: keyof Keys): KeyObject {
+  return createSecretKey(createHmac('sha256', secret).update(purpose).digest());
 }
 
-function hmac(secret: Uint8Array, purpose: string): ReturnType<typeof createHmac> {
-  return createHmac('sha256', secret).update(purpose);
+function computeTag({ authentication }: Keys, scope: Uint8Array, content: Uint8Array): Buffer {
+  const hmac = createHmac('sha256', authentication).update(`${scope.length} `);
+  return hmac.update(scope).update(content).digest().subarray(0, TAG_BYTES);
+}
+
+/** Encrypts or decrypts. A stream cipher holds back nothing for `final`. */
+function applyKeystream({ encryption }: Keys, tag: Uint8Array, bytes: Uint8Array): Buffer {
+  return createCipheriv(ALGORITHM, encryption, tag).update(bytes);
 }
 
 function invalid(): HoldfastError {

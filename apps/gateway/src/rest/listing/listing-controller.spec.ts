@@ -152,10 +152,11 @@ describe('a cursor', () => {
     await http[method](`/v1/keyspaces/other/keys?start=a&cursor=${cursor}`).expect(400);
   });
 
-  it.each(['get', 'delete'] as const)('of a %s comes with its position on request', async (method) => {
+  it.each(['get', 'delete'] as const)('of a %s is replaced by its position on request', async (method) => {
     store.answers = [{ count: 1, resume: 'b' }, late];
     const { body } = await http[method](`${KEYS}?start=a&with_position`).expect(200);
     expect(body).toMatchObject({ position: { key_base64url: 'Yg', keyspace_id: 42 } });
+    expect(body).not.toHaveProperty('cursor');
   });
 
   it('ends a page before the rows for which there is no memory', async () => {

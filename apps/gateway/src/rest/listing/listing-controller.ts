@@ -3,19 +3,11 @@ import { type OpResult, RangeDeletionError } from '@holdfast/client';
 import { Endpoint, toHoldfastError, toProblem, Resource, RouteOptions } from '@holdfast/http';
 import { count, flag, header, parameter, ref, success, text } from '@holdfast/http/openapi';
 import { copyBytes } from '@holdfast/io';
-import {
-  Consistency,
-  COUNT_ROWS_MAX,
-  DELETE_RANGE_KEYS_MAX,
-  HoldfastError,
-  OpKind,
-  SCAN_BYTES_MAX,
-} from '@holdfast/wire';
+import { Consistency, DELETE_RANGE_KEYS_MAX, HoldfastError, OpKind } from '@holdfast/wire';
 import { Controller, Delete, Get, Inject, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
 import { getRequestContext, Store } from '../../core/exchange/request-context.ts';
-import { MemoryRefusal } from '../../core/exchange/held-bytes.ts';
 import { idempotencyKeyText, readScope } from '../../core/idempotency.ts';
 import { servedText, WRITTEN_TEXT } from '../keys/key-reply.ts';
 import {
@@ -28,36 +20,24 @@ import {
   WRITE_LEVEL,
   WRITE_PROBLEMS,
 } from '../openapi/parts.ts';
-import {
-  readDeadline,
-  repeatedSince,
-  wantsBase64,
-  weakerConsistency,
-  writeLevel,
-} from '../../core/request-options.ts';
+import { readDeadline, repeatedSince, weakerConsistency, writeLevel } from '../../core/request-options.ts';
 import { CURSOR_SECRET } from '../../core/tokens.ts';
 import { replyWhole } from '../../core/whole-reply.ts';
 import { LineStream } from './line-stream.ts';
 import { CURSOR, KEYSPACE_ID, SCAN_SCHEMAS, SPAN } from './listing-docs.ts';
-import { Listing } from './listing.ts';
-import { NDJSON, prefersLines } from './prefers-lines.ts';
+import { ListingExecution } from './listing-execution.ts';
+import { NDJSON } from './prefers-lines.ts';
 import {
   COUNT_KEYS_MAX,
   DELETE_KEYS_DEFAULT,
   DELETE_KEYS_MAX,
   LIST_ROWS_DEFAULT,
   LIST_ROWS_MAX,
-  type ListRequest,
   readDeleteRequest,
   readKeyspaceId,
-  readListRequest,
 } from './range-request.ts';
-import { type RowForm, writeRows } from './row-text.ts';
 import type { CallerClient } from '../../core/caller/caller-client.ts';
 
-const [PAGE_HEAD, COMMA] = [Buffer.from('{"rows":['), Buffer.from(',')];
-/** Limit of one JSON page, in bytes of stored rows. The first row is always returned. */
-const LIST_BYTES_MAX = 4 * 1024 * 1024;
 /** Size of one piece of a stream, in bytes of stored rows and in rows. */
 const STREAM_PAGE = { bytes: 128 * 1024, rows: 1000 };
 
@@ -111,25 +91,11 @@ export class ListingController {
       },
     },
   })
-  async list(
-    @Store() client: CallerClient,
-    @Req() request: FastifyRequest,
-    @Res() reply: FastifyReply,
-  ): Promise<void> {
-    const { headers, raw } = request;
-    // Only listings have a response in lines, so generated clients send this media type for no other request.
-    const meant = headers.accept?.includes(NDJSON) === true;
-    const cipher = await this.cursors.cipher();
-    const wanted = readListRequest(raw.url ?? '', headers['holdfast-min-revision'], meant, cipher);
-    const granted = client.openInterval(OpKind.scan, wanted.keyspace, wanted.start, wanted.end);
-    const exchange = getRequestContext(request);
-    const waitMs = readDeadline(request);
-    const keyspaceId = readKeyspaceId(headers['holdfast-keyspace-id']);
-    const listing = new Listing(granted, { ...wanted, keyspaceId }, exchange);
-    if (listing.complete) await listing.pinIfEmpty(waitMs);
-    if (wanted.countOnly) return this.#count(listing, wanted, performance.now() + waitMs, reply);
-    if (prefersLines(headers.accept)) return this.#stream(listing, wanted, waitMs, reply);
-    return this.#page(listing, wanted, performance.now() + waitMs, reply);
+  async list(@Req() request: FastifyRequest, @Res() reply: FastifyReply): Promise<void> {
+    const execution = await ListingExecution.create(request, this.cursors);
+    if (execution.wantsLines) return stream(execution, reply);
+    const { fields, body } = await execution.readWhole();
+    replyWhole(reply, fields, body);
   }
 
   @Delete()
@@ -238,121 +204,52 @@ export class ListingController {
     const rest = from === undefined ? '' : wanted.continuationAt({ revision: 0, keyspaceId, key: from });
     void reply.header('content-type', 'application/json').send(`{"deleted":${deleted}${rest}}`);
   }
-
-  async #page(listing: Listing, wanted: ListRequest, endsAtMs: number, reply: FastifyReply) {
-    const { limit = LIST_ROWS_DEFAULT } = wanted;
-    if (limit > LIST_ROWS_MAX) {
-      throw new HoldfastError('HF_BAD_REQUEST', {
-        detail: `limit is at most ${LIST_ROWS_MAX}; request ${NDJSON} to read more at once`,
-      });
-    }
-    const exchange = getRequestContext(reply.request);
-    const { longWork } = reply.server;
-    const pieces: Buffer[] = [];
-    let count = 0;
-    let bytesLeft = LIST_BYTES_MAX;
-    let { position } = listing;
-    while (count < limit && bytesLeft > 0 && !listing.complete) {
-      const page = await listing.nextInTime({ rows: limit - count, bytes: bytesLeft, endsAtMs });
-      if (page === undefined) break;
-      const rows = await longWork.begin(writeRows(page, chooseForm(wanted, reply), ','));
-      bytesLeft -= rows.storedBytes;
-      try {
-        exchange.hold(rows.bytes.length);
-      } catch (error) {
-        // The page ends early. If it failed, concurrent listings that each hold a part could all fail, again and again.
-        if (error instanceof MemoryRefusal && count > 0) break;
-        throw error;
-      }
-      ({ position } = listing);
-      if (count > 0 && page.rowCount > 0) pieces.push(COMMA);
-      pieces.push(rows.bytes);
-      count += page.rowCount;
-      exchange.spendOperations(page.rowCount / PER_OPERATION.returned);
-    }
-    const tail = `],${formatTail({ revision: listing.revision, position }, wanted, count)}}`;
-    const body = Buffer.concat([PAGE_HEAD, ...pieces, Buffer.from(tail)]);
-    replyWhole(addHead(reply, listing, wanted), [], body);
-  }
-
-  async #count(listing: Listing, wanted: ListRequest, endsAtMs: number, reply: FastifyReply) {
-    const { limit = COUNT_KEYS_MAX } = wanted;
-    const exchange = getRequestContext(reply.request);
-    let count = 0;
-    while (count < limit && !listing.complete) {
-      const rows = Math.min(limit - count, COUNT_ROWS_MAX);
-      const page = await listing.nextInTime({ rows, bytes: SCAN_BYTES_MAX, endsAtMs });
-      if (page === undefined) break;
-      exchange.spendOperations(page.count / PER_OPERATION.counted);
-      count += page.count;
-    }
-    void addHead(reply, listing, wanted).send(`{${formatTail(listing, wanted, count)}}`);
-  }
-
-  /** Sends rows as lines as fast as the reader accepts them. The deadline of the request applies to each page. */
-  async #stream(listing: Listing, wanted: ListRequest, waitMs: number, reply: FastifyReply): Promise<void> {
-    const { limit = Number.POSITIVE_INFINITY } = wanted;
-    const exchange = getRequestContext(reply.request);
-    exchange.hold(STREAM_PAGE.bytes);
-    let count = 0;
-    /** A page has at least one row, however large. */
-    let excessBytes = 0;
-    const next = async (): Promise<string> => {
-      exchange.giveBack(excessBytes);
-      excessBytes = 0;
-      if (listing.complete || count >= limit) return '';
-      const page = await listing.next({
-        rows: Math.min(limit - count, STREAM_PAGE.rows),
-        bytes: STREAM_PAGE.bytes,
-        endsAtMs: performance.now() + waitMs,
-      });
-      count += page.rowCount;
-      exchange.spendOperations(page.rowCount / PER_OPERATION.returned);
-      const { bytes } = await reply.server.longWork.begin(writeRows(page, chooseForm(wanted, reply), '\n'));
-      if (bytes.length > 2 * STREAM_PAGE.bytes) {
-        exchange.hold(bytes.length);
-        excessBytes = bytes.length;
-      }
-      return bytes.length === 0 ? '' : `${bytes.toString()}\n`;
-    };
-    // Until the first page is complete, a failure can be reported by the status.
-    const first = await next();
-    addHead(reply, listing, wanted);
-    const stream = new LineStream(reply, NDJSON);
-    const abort = (error: HoldfastError): void =>
-      stream.abort(`${JSON.stringify({ problem: toProblem(error, reply.request.id) })}\n`);
-    exchange.onEnd(abort);
-    try {
-      for (let text = first; ; text = await next()) {
-        if (text !== '') await stream.write(text);
-        if (listing.complete || count >= limit) break;
-      }
-      stream.end(`{"end":{${formatTail(listing, wanted, count)}}}\n`);
-    } catch (error) {
-      const { server, request } = reply;
-      if (!(error instanceof HoldfastError)) server.faults.note('stream', error, request.id);
-      abort(toHoldfastError(error));
-    }
-  }
 }
 
-function chooseForm({ keysOnly, keysAsBase64 }: ListRequest, { request }: FastifyReply): RowForm {
-  return { keysOnly, keysAsBase64, valuesAsBase64: wantsBase64(request.headers) };
-}
-
-function addHead(reply: FastifyReply, listing: Listing, { level }: ListRequest): FastifyReply {
-  if (listing.revision > 0) reply.header('holdfast-revision', String(listing.revision));
-  return reply
-    .header('holdfast-consistency', servedText(level.consistency, listing))
-    .header('content-type', 'application/json');
-}
-
-/** The final fields of a listing: members of a JSON object, without braces. */
-function formatTail(
-  { revision, position }: Pick<Listing, 'revision' | 'position'>,
-  wanted: ListRequest,
-  count: number,
-): string {
-  const rest = position === undefined ? '' : wanted.continuationAt(position);
-  return `"count":${count}${revision > 0 ? `,"revision":${revision}` : ''}${rest}`;
+/** Sends rows as lines as fast as the reader accepts them. The deadline of the request applies to each page. */
+async function stream(execution: ListingExecution, reply: FastifyReply): Promise<void> {
+  const { listing, wanted, deadlineMs } = execution;
+  const { limit = Number.POSITIVE_INFINITY } = wanted;
+  const exchange = getRequestContext(reply.request);
+  exchange.hold(STREAM_PAGE.bytes);
+  let count = 0;
+  /** A page has at least one row, however large. */
+  let excessBytes = 0;
+  const next = async (): Promise<string> => {
+    exchange.giveBack(excessBytes);
+    excessBytes = 0;
+    if (listing.complete || count >= limit) return '';
+    const page = await listing.next({
+      rows: Math.min(limit - count, STREAM_PAGE.rows),
+      bytes: STREAM_PAGE.bytes,
+      endsAtMs: performance.now() + deadlineMs,
+    });
+    count += page.rowCount;
+    exchange.spendOperations(page.rowCount / PER_OPERATION.returned);
+    const { bytes } = await execution.formatRows(page, '\n');
+    if (bytes.length > 2 * STREAM_PAGE.bytes) {
+      exchange.hold(bytes.length);
+      excessBytes = bytes.length;
+    }
+    return bytes.length === 0 ? '' : `${bytes.toString()}\n`;
+  };
+  // Until the first page is complete, a failure can be reported by the status.
+  const first = await next();
+  const { fields } = execution;
+  for (let i = 0; i < fields.length; i += 2) reply.header(fields[i], fields[i + 1]);
+  const lines = new LineStream(reply, NDJSON);
+  const abort = (error: HoldfastError): void =>
+    lines.abort(`${JSON.stringify({ problem: toProblem(error, reply.request.id) })}\n`);
+  exchange.onEnd(abort);
+  try {
+    for (let text = first; ; text = await next()) {
+      if (text !== '') await lines.write(text);
+      if (listing.complete || count >= limit) break;
+    }
+    lines.end(`{"end":{${execution.formatTail(count)}}}\n`);
+  } catch (error) {
+    const { server, request } = reply;
+    if (!(error instanceof HoldfastError)) server.faults.note('stream', error, request.id);
+    abort(toHoldfastError(error));
+  }
 }

@@ -13,7 +13,7 @@ export const SPAN = [
     oneOf('base64url'),
   ),
   parameter('query', 'cursor', 'Where an earlier page ended: the same request, and this.', text),
-  parameter('query', 'with_position', 'A response with a `cursor` also has a `position`.', flag),
+  parameter('query', 'with_position', 'A response has a `position` in place of its `cursor`.', flag),
   DEADLINE,
   REQUEST_ID,
 ];
@@ -26,7 +26,7 @@ export const KEYSPACE_ID = parameter(
 export const CURSOR: Json = {
   type: 'string',
   description:
-    'Position of the next page, to be used with the same parameters. The listing is complete only when it is absent: a ' +
+    'Position of the next page, to be used with the same parameters. The listing is complete only when neither it nor `position` is present: a ' +
     'page can have fewer rows than `limit`, or none, where many keys were deleted.',
 };
 

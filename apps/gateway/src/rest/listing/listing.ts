@@ -1,5 +1,5 @@
 import { compareBytes, copyBytes } from '@holdfast/io';
-import type { Operation, OpResult, ReplicaRole } from '@holdfast/client';
+import type { OpResult, ReplicaRole } from '@holdfast/client';
 import { Consistency, type ErrorCode, HoldfastError, OpKind } from '@holdfast/wire';
 import type { RequestContext } from '../../core/exchange/request-context.ts';
 import { weakerConsistency } from '../../core/request-options.ts';
@@ -18,15 +18,13 @@ export interface PageLimits {
   readonly endsAtMs: number;
 }
 
-type ListedInterval = ListRequest & Pick<Operation, 'keyspaceId'>;
-
 /**
  * Reads a part of a keyspace page by page, in the order of the keys' bytes. If the cluster returns the revision of the
  * first page, all pages show the state at that revision.
  */
 export class Listing {
   readonly #granted: GrantedKeys;
-  readonly #request: ListedInterval;
+  readonly #request: ListRequest;
   readonly #exchange: RequestContext;
   #position: Position | undefined;
   #complete: boolean;
@@ -36,8 +34,9 @@ export class Listing {
   #role: ReplicaRole = 'leader';
   #pages = 0;
 
-  constructor(granted: GrantedKeys, request: ListedInterval, exchange: RequestContext) {
-    const { start, end, reverse, level, position, keyspaceId = 0 } = request;
+  /** @param keyspaceId the id that the keyspace must have; 0 = any */
+  constructor(granted: GrantedKeys, request: ListRequest, keyspaceId: number, exchange: RequestContext) {
+    const { start, end, reverse, level, position } = request;
     this.#granted = granted;
     this.#request = request;
     this.#exchange = exchange;

@@ -57,7 +57,7 @@ export interface ListRequest extends Span {
   readonly level: ReadLevel;
   /** The position of the given cursor. */
   readonly position: Position | undefined;
-  /** The members of a response that say where it continues, each after a comma. */
+  /** The member of a response that says where it continues, after a comma. */
   continuationAt(position: Position): string;
 }
 
@@ -89,10 +89,10 @@ export function readListRequest(
   }
   const level = readLevel(
     {
-      ...optional('consistency', query.text('consistency')),
-      ...optional('max_staleness', query.text('max_staleness')),
-      ...optional('revision', query.text('revision')),
-      ...optional('at', query.text('at')),
+      consistency: query.text('consistency'),
+      max_staleness: query.text('max_staleness'),
+      revision: query.text('revision'),
+      at: query.text('at'),
     },
     floor,
   );
@@ -197,11 +197,10 @@ function createContinuation(
 ): (position: Position) => string {
   const withPosition = query.flag('with_position');
   return (position) => {
-    const cursor = `,"cursor":"${encodeCursor(cipher, listing, position)}"`;
-    if (!withPosition) return cursor;
+    if (!withPosition) return `,"cursor":"${encodeCursor(cipher, listing, position)}"`;
     // The key is within the bounds of the request, all of which the caller may read.
     const key = Buffer.from(position.key).toString('base64url');
-    return `${cursor},"position":{"key_base64url":"${key}","keyspace_id":${position.keyspaceId}}`;
+    return `,"position":{"key_base64url":"${key}","keyspace_id":${position.keyspaceId}}`;
   };
 }
 
@@ -222,8 +221,4 @@ export function readKeyspaceId(header: string | readonly string[] | undefined): 
   if (text === undefined) return 0;
   if (/^[1-9][0-9]*$/.test(text) && Number(text) < 2 ** 31) return Number(text);
   throw new HoldfastError('HF_BAD_REQUEST', { detail: 'Holdfast-Keyspace-Id must be the id of a keyspace' });
-}
-
-function optional(name: string, value: string | undefined): Readonly<Record<string, string>> {
-  return value === undefined ? {} : { [name]: value };
 }

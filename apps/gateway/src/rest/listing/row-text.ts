@@ -39,29 +39,31 @@ export function* writeRows(
   separator: string,
 ): Generator<undefined, RowsJson, undefined> {
   const rows = page.rows();
-  const source = Buffer.from(rows.bytes.buffer, rows.bytes.byteOffset, rows.bytes.length).toString('latin1');
+  const stored = Buffer.from(rows.bytes.buffer, rows.bytes.byteOffset, rows.bytes.length);
+  const source = stored.toString('latin1');
   const between = `}${separator}{`;
   let [json, storedBytes, yieldedAt] = ['', 0, 0];
   let type = describeType(EMPTY_BYTES);
-  let valueHead = '';
+  let typeMember = '';
+  const formatValue = (): string => {
+    const { valueStart, valueEnd } = rows;
+    if (valuesAsBase64) return `${typeMember}"base64":"${stored.toString('base64', valueStart, valueEnd)}"`;
+    if (rows.isPlainJson && type.isJson) return `${typeMember}"value":${source.slice(valueStart, valueEnd)}`;
+    return toByteString(valueMembers(rows.value, rows.contentType));
+  };
   while (rows.next()) {
     const { keyStart, keyEnd, valueStart, valueEnd } = rows;
     storedBytes += keyEnd - keyStart + valueEnd - valueStart;
-    const key = source.slice(keyStart, keyEnd);
     json += json === '' ? '{' : between;
-    json +=
-      !keysAsBase64 && PLAIN_KEY.test(key)
-        ? `"key":"${key}"`
-        : toByteString(keyMember(rows.key, keysAsBase64));
+    const key = source.slice(keyStart, keyEnd);
+    if (keysAsBase64) json += `"key_base64url":"${stored.toString('base64url', keyStart, keyEnd)}"`;
+    else json += PLAIN_KEY.test(key) ? `"key":"${key}"` : toByteString(keyMember(rows.key, false));
     json += `,"revision":${rows.revision}${lifetimeMember(rows)}`;
     if (!rows.contentTypeIs(type.bytes)) {
       type = describeType(rows.contentType);
-      valueHead = toByteString(`,${type.member}"value":`);
+      typeMember = toByteString(type.member);
     }
-    if (rows.isPlainJson && type.isJson && !valuesAsBase64)
-      json += `${valueHead}${source.slice(valueStart, valueEnd)}`;
-    else if (!keysOnly)
-      json += `,${toByteString(valueMembers(rows.value, rows.contentType, valuesAsBase64))}`;
+    if (!keysOnly) json += `,${formatValue()}`;
     if (json.length - yieldedAt < STEP_BYTES) continue;
     yieldedAt = json.length;
     yield;

@@ -30,7 +30,7 @@ export class PipelineController {
     operationId: 'executePipeline',
     summary: 'Send several requests at once',
     description:
-      'For single keys, transactions, statements, enqueues and acknowledgements. Each request is authorized, charged and executed as if ' +
+      'For single keys, listings, transactions, statements, enqueues and acknowledgements. Each request is authorized, charged and executed as if ' +
       'it had been sent alone, in no order. If the response breaks off, the outcome of the requests without a line is unknown.',
     parameters: [REQUEST_ID],
     requestBody: { required: true, content: json(toJsonSchema(pipelineSchema, 'input')) },

@@ -6,6 +6,7 @@ import { assert } from '@holdfast/io';
 import type { CallerOperation } from '../../core/caller/caller-client.ts';
 import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
 import type { ApiRequest } from '../../core/exchange/api-request.ts';
+import { getRequestContext } from '../../core/exchange/request-context.ts';
 import { readJsonBody } from '../../core/json-body.ts';
 import { CoordinationRequest } from '../coordination/coordination-exchange.ts';
 import {
@@ -18,6 +19,8 @@ import {
 } from '../keys/key-operations.ts';
 import { type KeyResponder, respondToKeyOperation } from '../keys/key-reply.ts';
 import { KEY_ROUTE } from '../keys/key-target.ts';
+import { ListingExecution } from '../listing/listing-execution.ts';
+import { prefersLines } from '../listing/prefers-lines.ts';
 import { acknowledge, enqueue } from '../queues/queue-writes.ts';
 import {
   bodySchema,
@@ -62,6 +65,7 @@ const ROUTES = [
   declare('DELETE', KEY_ROUTE, forKey(deleteOperation)),
   declare('POST', '/v1/transactions', executeTransaction),
   declare('POST', '/v1/query', executeStatement),
+  declare('GET', '/v1/keyspaces/:keyspace/keys', executeListing),
   declare('POST', KEY_ROUTE, forKey(incrementOperation), ':increment'),
   declare('POST', QUEUE_ROUTE, forQueue('enqueue', enqueue), ':enqueue'),
   declare('POST', QUEUE_ROUTE, forQueue('acknowledge', acknowledge), ':acknowledge'),
@@ -104,7 +108,6 @@ async function executeTransaction(request: PipelinedRequest, secret: CursorSecre
 
 async function executeStatement(request: PipelinedRequest, secret: CursorSecret): Promise<void> {
   const body = readJsonBody(request, bodySchema, STATEMENT_BODY);
-
   const statement = await StatementExecution.create(request, body, secret, (keyspace) =>
     request.markAdministrative(keyspace),
   );
@@ -112,6 +115,14 @@ async function executeStatement(request: PipelinedRequest, secret: CursorSecret)
   const page = await statement.fetchPage();
   const response = statement.formatResponse(page);
   request.sendResult(response.fields, response.body, classifyOutcome(page));
+}
+
+async function executeListing(request: PipelinedRequest, secret: CursorSecret): Promise<void> {
+  if (prefersLines(request.headers.accept)) return request.sendAlone();
+  const { fields, body } = await (await ListingExecution.create(request, secret)).readWhole();
+  // From here on, the pipeline reserves the memory of the rows.
+  getRequestContext(request).giveBackAll();
+  request.sendResult(fields, body, 'not_applied');
 }
 
 function forQueue(action: string, execute: typeof enqueue): Handler {

@@ -134,13 +134,10 @@ function toRequest(body: StatementBody, request: ApiRequest): StatementRequest {
   const { headers, query } = request;
   const caller = getCaller(request);
   const level = readLevel(query as ReadQuery, headers['holdfast-min-revision']);
-  return {
-    ...toStatementRequest(body),
-    ...level,
+  return Object.assign(toStatementRequest(body), level, readIdempotency(request), {
     deadlineMs: readDeadline(request),
-    ...readIdempotency(request),
     tenant: caller.tenant,
-  };
+  });
 }
 
 /** The outcome for an error that takes the place of a page. */

@@ -67,7 +67,7 @@ export type Page = {
     readonly count: number;
     /** The snapshot that every page of the listing shows. Absent in leaderless keyspaces and with `snapshot=false`. */
     readonly revision?: number | undefined;
-    /** Position of the next page, to be used with the same parameters. The listing is complete only when it is absent: a page can have fewer rows than `limit`, or none, where many keys were deleted. */
+    /** Position of the next page, to be used with the same parameters. The listing is complete only when neither it nor `position` is present: a page can have fewer rows than `limit`, or none, where many keys were deleted. */
     readonly cursor?: string | undefined;
     readonly position?: Position | undefined;
 };
@@ -791,7 +791,7 @@ export type ListKeysQuery = {
     readonly keyEncoding?: 'base64url' | undefined;
     /** Where an earlier page ended: the same request, and this. */
     readonly cursor?: string | undefined;
-    /** A response with a `cursor` also has a `position`. */
+    /** A response has a `position` in place of its `cursor`. */
     readonly withPosition?: boolean | undefined;
     /** Rows at most; with `count_only`, keys counted at most (1000000 by default). From 1 to 1,000,000. */
     readonly limit?: number | undefined;
@@ -824,7 +824,7 @@ export type DeleteKeysQuery = {
     readonly keyEncoding?: 'base64url' | undefined;
     /** Where an earlier page ended: the same request, and this. */
     readonly cursor?: string | undefined;
-    /** A response with a `cursor` also has a `position`. */
+    /** A response has a `position` in place of its `cursor`. */
     readonly withPosition?: boolean | undefined;
     /** In a leaderless keyspace: how many replicas must have the write on disk. Default: the level of the keyspace. */
     readonly consistency?: 'one' | 'quorum' | 'all' | undefined;
@@ -834,7 +834,7 @@ export type DeleteKeysQuery = {
 
 export type DeleteKeysResult = {
     readonly deleted: number;
-    /** Position of the next page, to be used with the same parameters. The listing is complete only when it is absent: a page can have fewer rows than `limit`, or none, where many keys were deleted. */
+    /** Position of the next page, to be used with the same parameters. The listing is complete only when neither it nor `position` is present: a page can have fewer rows than `limit`, or none, where many keys were deleted. */
     readonly cursor?: string | undefined;
     readonly position?: Position | undefined;
 };

@@ -54,9 +54,9 @@ describe('the response to it', () => {
   );
 
   const continuationAt = (key: string): string =>
-    `"cursor":"opaque","position":{"key_base64url":"${base64Url(utf8(key))}","keyspace_id":42}`;
+    `"position":{"key_base64url":"${base64Url(utf8(key))}","keyspace_id":42}`;
 
-  it('continues at the cursor, also after a page without rows', () => {
+  it('continues at the position, also after a page without rows', () => {
     const row = '{"key_base64url":"YmI","revision":7,"content_type":"application/json","value":{"a":"}],"}}';
     const body = (tail: string): string => `{"rows":[${row}],"count":1,"revision":9${tail}}`;
     const page = answered(scan, body(`,${continuationAt('bc')}`)) as OpResult;

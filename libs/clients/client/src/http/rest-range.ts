@@ -76,17 +76,17 @@ export function readRangeAnswer(operation: Operation, body: Uint8Array): RangeAn
   reader.end();
   if (typeof count !== 'number') return undefined;
   if (operation.kind === OpKind.deleteRange) {
+    if (cursor === undefined && position === undefined) return { rows, count, resumeKey: undefined };
     // After a deletion, the same interval contains only the remaining keys.
-    if (typeof cursor !== 'string') return { rows, count, resumeKey: undefined };
     return { rows, count, ...(readPosition(position) ?? { resumeKey: operation.key }) };
   }
   if (operation.countOnly !== true && !hasRows) return undefined;
   return { rows, count: hasRows ? rows.count : count, ...parseContinuation(cursor, position) };
 }
 
-/** @throws HoldfastError for a cursor without a position: an incomplete response must not look complete. */
+/** @throws HoldfastError for a cursor, or an invalid position: an incomplete response must not look complete. */
 function parseContinuation(cursor: unknown, position: unknown): Continuation {
-  if (cursor === undefined) return { resumeKey: undefined };
+  if (cursor === undefined && position === undefined) return { resumeKey: undefined };
   const continuation = readPosition(position);
   if (continuation === undefined)
     throw new HoldfastError('HF_UNSUPPORTED', {

@@ -146,6 +146,8 @@ export function restRequest(operation: Operation, leftMs: number): HttpRequest {
       headers,
       body: undefined,
       answerBytesMax: PAGE_BYTES_MAX,
+      // Only later pages know their keyspace. They are likely to be large, and would delay the other lines of a pipeline.
+      canPipeline: kind === OpKind.scan && keyspaceId === 0,
     };
   }
   addCondition(headers, operation);

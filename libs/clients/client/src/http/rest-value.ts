@@ -45,9 +45,9 @@ export interface ShownRow extends ShownValue {
 
 /** @throws SyntaxError like {@link readShownValue}, and for a row without key or revision. */
 export function readShownRow(reader: JsonReader): ShownRow {
-  const { key, ...shown } = readShownValue(reader);
-  if (key === undefined || shown.revision === 0) throw new SyntaxError('a row without key or revision');
-  return { ...shown, key };
+  const shown = readShownValue(reader);
+  if (shown.key === undefined || shown.revision === 0) throw new SyntaxError('a row without key or revision');
+  return shown as ShownRow;
 }
 
 function parseRevision(value: unknown): number {

@@ -22,11 +22,6 @@ function isCompared({ kind }: Expression, operand: number): boolean {
   return kind === 'comparison' || kind === 'in' || (kind === 'element' && operand === 0);
 }
 
-function measureConstant(expression: Expression, measure: typeof valueSteps): number {
-  if (expression.kind !== 'literal') return 0;
-  return expression.placeholder?.stepsMax ?? measure(expression.value);
-}
-
 /**
  * The steps to plan and compile expressions. BETWEEN, IN and the names of columns repeat an expression, so nesting them makes
  * a short text stand for exponentially many operators. Every repetition is charged.
@@ -36,10 +31,12 @@ function measureConstant(expression: Expression, measure: typeof valueSteps): nu
 export function stepsOfExpressions(expressions: readonly (Expression | undefined)[]): number {
   const budget = new WorkBudget('planning the statement');
   const visit = (expression: Expression, times: number, stepsOfConstant = stepsOfScan): void => {
-    budget.charge(times * (EXPRESSION_STEPS + measureConstant(expression, stepsOfConstant)));
+    budget.charge(
+      times * (EXPRESSION_STEPS + (expression.kind === 'literal' ? stepsOfConstant(expression.value) : 0)),
+    );
     if (expression.kind === 'member') budget.charge(times * EXPRESSION_STEPS * expression.steps.length);
-    if (expression.kind === 'like')
-      budget.charge(times * PATTERN_CHAR_STEPS * measureConstant(expression.pattern, stepsOfScan));
+    if (expression.kind === 'like' && expression.pattern.kind === 'literal')
+      budget.charge(times * PATTERN_CHAR_STEPS * stepsOfScan(expression.pattern.value));
     const repeats = expression.kind === 'in' && !isLookedUp(expression.items) ? expression.items.length : 1;
     for (const [i, operand] of listOperands(expression).entries())
       visit(operand, i === 0 ? times * repeats : times, isCompared(expression, i) ? valueSteps : stepsOfScan);

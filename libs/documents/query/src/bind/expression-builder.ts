@@ -13,24 +13,22 @@ import {
   FUNCTIONS,
   isArray,
   isNull,
-  isNullLiteral,
   JsonText,
   KEY_BYTES,
   LEASE_ID,
   listElements,
   literal,
-  literalType,
   PATTERN_CHARS_MAX,
   stepsOfScan,
   TIME_STEPS,
   toInstant,
   type TypeName,
+  typeName,
   withoutTimeCast,
   WorkBudget,
 } from '@holdfast/expression';
 import { isTextFunction } from '@holdfast/index';
 import type { WrittenType } from '../language/ast.ts';
-import { deriveConstant, testConstants } from '../prepare/binding-trace.ts';
 import {
   computedNull,
   type Fail,
@@ -119,11 +117,7 @@ export class ExpressionBuilder {
 
   /** Only booleans are conditions: `WHERE 1` and `WHERE 'x'` are rejected. */
   truth(expression: Expression): Expression {
-    if (
-      expression.kind === 'literal' &&
-      !isNullLiteral(expression) &&
-      literalType(expression) !== 'boolean'
-    ) {
+    if (expression.kind === 'literal' && !isNull(expression.value) && typeof expression.value !== 'boolean') {
       this.#fail(expression.at, 'expected a condition, or TRUE or FALSE');
     }
     return expression;
@@ -141,13 +135,12 @@ export class ExpressionBuilder {
   }
 
   not(at: number, operand: Expression): Expression {
-    if (operand.kind === 'literal' && literalType(operand) === 'boolean')
-      return literal(at, operand.value !== true);
+    if (operand.kind === 'literal' && typeof operand.value === 'boolean') return literal(at, !operand.value);
     return { kind: 'not', at, operand: this.truth(operand) };
   }
 
   isNull(at: number, operand: Expression, missing: boolean): Expression {
-    if (operand.kind === 'literal') return literal(at, literalType(operand) === 'null' && !missing);
+    if (operand.kind === 'literal') return literal(at, operand.value === null && !missing);
     return { kind: 'isNull', at, operand, missing };
   }
 
@@ -321,19 +314,15 @@ export class ExpressionBuilder {
 
   /** @param word the keyword that takes the array */
   array(word: string, array: Expression): Expression {
-    const type = literalType(array);
-    if (type === undefined || type === 'array') return array;
+    if (array.kind !== 'literal' || isArray(array.value)) return array;
     const list = word === 'IN' ? ' or a list in parentheses' : '';
-    return this.#refuse(array, `${word} takes an array${list}, and this is of type ${type}`);
+    return this.#refuse(array, `${word} takes an array${list}, and this is of type ${typeName(array.value)}`);
   }
 
   like(at: number, operand: Expression, pattern: Expression, escape: string): Expression {
-    if (pattern.kind === 'literal' && literalType(pattern) !== 'string') {
+    if (pattern.kind === 'literal' && typeof pattern.value !== 'string') {
       this.#refuse(pattern, 'LIKE takes a string: % stands for any text, _ for one character');
-    } else if (
-      pattern.kind === 'literal' &&
-      testConstants([pattern], ([text]) => (text as string).length > PATTERN_CHARS_MAX)
-    ) {
+    } else if (pattern.kind === 'literal' && (pattern.value as string).length > PATTERN_CHARS_MAX) {
       this.#fail(pattern.at, `a pattern of LIKE has at most ${PATTERN_CHARS_MAX} characters`);
     } else if (operand.kind === 'column' && pattern.kind === 'literal') {
       this.#checkColumnType(operand, 'string', pattern.at);
@@ -353,12 +342,8 @@ export class ExpressionBuilder {
       this.#fail(operand.at, `${operator} takes a ${type}, and this is a ${found}${hint}`);
     }
     if (left.kind === 'literal' && right.kind === 'literal') {
-      const calculate = createCalculator(operator);
-      const result = deriveConstant(left.at, [left, right], ([a, b], budget) => calculate(a, b, budget), {
-        type: meaning,
-        budget: this.#budget,
-      });
-      if (literalType(result) !== 'null') return result;
+      const value = createCalculator(operator)(left.value, right.value, this.#budget);
+      if (value !== null) return literal(left.at, value, meaning);
     }
     return withType({ kind: 'arithmetic', at, operator, left, right }, meaning);
   }
@@ -369,18 +354,10 @@ export class ExpressionBuilder {
     const call = { kind: 'call', at, name, operands } as const;
     const problem = findCallProblem(call, this.#budget);
     if (problem !== undefined) this.#fail(problem.at, problem.reason);
-    const type = findResultType(name, operands);
-    if (!operands.every((operand) => operand.kind === 'literal')) return withType(call, type);
-    const result = deriveConstant(
-      at,
-      operands,
-      (values, budget) => callFunction(FUNCTIONS[name], values, budget),
-      {
-        type,
-        budget: this.#budget,
-      },
-    );
-    return isNullLiteral(result) ? withType(call, type) : result;
+    const constants = operands.flatMap((operand) => (operand.kind === 'literal' ? [operand.value] : []));
+    const value =
+      constants.length === operands.length ? callFunction(FUNCTIONS[name], constants, this.#budget) : null;
+    return withType(isNull(value) ? call : literal(at, value), findResultType(name, operands));
   }
 
   #canList(array: JsonText): boolean {
@@ -399,11 +376,10 @@ export class ExpressionBuilder {
 
   /** Checks one side of a comparison. @param type of the comparison */
   #compared(side: Expression, other: Expression, type: ExpressionType | undefined): Expression {
-    const found = literalType(side);
-    if (found === undefined) return this.#types.coerce(side, type);
+    if (side.kind !== 'literal') return this.#types.coerce(side, type);
     // In SQL, a comparison with NULL is never true, and NULL in the list of NOT IN excludes every row.
-    if (isNullLiteral(side)) return this.#refuse(side, NULL_COMPARED);
-    this.#checkColumnType(other, found, side.at);
+    if (isNull(side.value)) return this.#refuse(side, NULL_COMPARED);
+    this.#checkColumnType(other, typeName(side.value), side.at);
     return this.#types.coerce(side, type);
   }
 
@@ -415,5 +391,9 @@ export class ExpressionBuilder {
 }
 
 export function isConstant(expression: Expression, value: boolean): boolean {
-  return expression.kind === 'literal' && literalType(expression) === 'boolean' && expression.value === value;
+  return expression.kind === 'literal' && expression.value === value;
+}
+
+function literalType(expression: Expression): TypeName | undefined {
+  return expression.kind === 'literal' ? typeName(expression.value) : undefined;
 }

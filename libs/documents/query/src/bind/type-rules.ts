@@ -4,7 +4,6 @@ import {
   type ExpressionType,
   isArray,
   isNull,
-  isNullLiteral,
   isNumeric,
   JsonText,
   listElements,
@@ -17,7 +16,6 @@ import {
   withoutTimeCast,
   type WorkBudget,
 } from '@holdfast/expression';
-import { deriveConstant, retypeConstant, testConstants } from '../prepare/binding-trace.ts';
 import { INTERVAL_RULE, parseInterval } from './interval.ts';
 
 // Times and intervals (ADR 0141). A type comes from the schema, a cast or a function. A constant takes the type of what it is
@@ -77,10 +75,7 @@ export function findArrayType(element: ExpressionType | undefined): ExpressionTy
 
 /** An expression without a type has no such member, so that equal expressions have the same JSON. */
 export function withType(expression: Expression, type: ExpressionType | undefined): Expression {
-  if (type === undefined) return expression;
-  return expression.kind === 'literal'
-    ? retypeConstant(expression.at, expression, type)
-    : { ...expression, type };
+  return type === undefined ? expression : { ...expression, type };
 }
 
 /** `x::timestamptz` of an expression that is no constant. */
@@ -120,7 +115,7 @@ export class TypeRules {
   }
 
   coerce(expression: Expression, type: ExpressionType | undefined): Expression {
-    if (isNullLiteral(expression)) return expression;
+    if (expression.kind === 'literal' && isNull(expression.value)) return expression;
     if (type === 'time') return this.#toTime(expression);
     return type === 'interval' ? this.#toInterval(expression) : expression;
   }
@@ -200,22 +195,17 @@ export class TypeRules {
         at,
         'a time is compared with a number or an interval: TIME(milliseconds) and TIME_MS(time) convert between them',
       );
-    if (expression.kind !== 'literal' || isNullLiteral(expression)) return expression;
+    if (expression.kind !== 'literal' || isNull(expression.value)) return expression;
     this.#budget.charge(TIME_STEPS);
-    if (testConstants([expression], ([value]) => toInstant(value) !== undefined))
-      return retypeConstant(at, expression, 'time');
+    if (toInstant(expression.value) !== undefined) return literal(at, expression.value, 'time');
     return this.stored.has(expression) ? computedNull(at, 'time') : this.#fail(at, rule);
   }
 
   #toInterval(expression: Expression): Expression {
     const { at, type } = expression;
     if (type === 'interval') return expression;
-    if (expression.kind === 'literal') {
-      const interval = deriveConstant(at, [expression], ([value]) => parseInterval(value), {
-        type: 'interval',
-      });
-      return isNullLiteral(interval) ? this.#fail(at, INTERVAL_RULE) : interval;
-    }
+    if (expression.kind === 'literal')
+      return literal(at, parseInterval(expression.value) ?? this.#fail(at, INTERVAL_RULE), 'interval');
     if (!this.#knowsSchemas) return expression;
     return this.#fail(
       at,
@@ -227,12 +217,7 @@ export class TypeRules {
 /** The unary minus. */
 export function negated(at: number, operand: Expression): Expression {
   const type = operand.type === 'interval' ? operand.type : undefined;
-  if (operand.kind === 'literal') {
-    const opposite = deriveConstant(at, [operand], ([value]) => (isNumeric(value) ? negate(value) : null), {
-      type,
-    });
-    if (!isNullLiteral(opposite)) return opposite;
-  }
+  if (operand.kind === 'literal' && isNumeric(operand.value)) return literal(at, negate(operand.value), type);
   return withType({ kind: 'negate', at, operand }, type);
 }
 

@@ -1,4 +1,4 @@
-import { asError, assert, type Revision } from '@holdfast/io';
+import { asError, type Revision } from '@holdfast/io';
 import { parseExactJson, stringifyExactJson } from '@holdfast/json';
 import {
   type ChangedRows,
@@ -27,6 +27,9 @@ export interface QueryPage<T> {
   readonly revision: Revision;
 }
 
+/** Loads the page after `previous`, which has a cursor; without it, the first page of a new execution. */
+type LoadPage = (previous: StatementPage | undefined) => Promise<StatementPage>;
+
 /** Keeps the transaction around a statement from committing, and throws the error. */
 type Abort = (error: HoldfastError) => never;
 
@@ -46,23 +49,18 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
   }
 
   readonly #text: string;
-  readonly #load: () => AsyncGenerator<StatementPage, void, undefined>;
+  readonly #load: LoadPage;
   readonly #bigint: boolean;
   readonly #abort: Abort | undefined;
   #revision: Revision | undefined;
   readonly #warnings = new Set<string>();
   #awaited: Promise<T[]> | undefined;
-  #written: Promise<readonly StatementPage[]> | undefined;
+  #written: Promise<StatementPage> | undefined;
 
-  constructor(
-    text: string,
-    pages: () => AsyncGenerator<StatementPage, void, undefined>,
-    bigint: boolean,
-    abort?: Abort,
-  ) {
+  constructor(text: string, load: LoadPage, bigint: boolean, abort?: Abort) {
     this.#abort = abort;
     this.#text = text;
-    this.#load = pages;
+    this.#load = load;
     this.#bigint = bigint;
   }
 
@@ -76,45 +74,52 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
     return [...this.#warnings];
   }
 
-  async *#pages(): AsyncGenerator<StatementPage, void, undefined> {
-    yield* writes(this.#text) ? await (this.#written ??= this.#write()) : this.#run();
+  /** The first page of a `SELECT`, or the last page of a writing statement. Only a page with a cursor has a successor. */
+  #begin(): Promise<StatementPage> {
+    return writes(this.#text) ? (this.#written ??= this.#write()) : this.#next(undefined);
   }
 
   /** Runs a writing statement to its end. One that returns rows has a single page, so only its last page is kept. */
-  async #write(): Promise<readonly StatementPage[]> {
-    let last: readonly StatementPage[] = [];
-    for await (const page of this.#run()) last = [page];
-    return last;
+  async #write(): Promise<StatementPage> {
+    let page = await this.#next(undefined);
+    while (page.cursor !== undefined) page = await this.#next(page);
+    return page;
   }
 
   /** The `changes` of each page include those of the earlier pages. */
-  async *#run(): AsyncGenerator<StatementPage, void, undefined> {
-    let changes: ChangedRows | undefined;
+  async #next(previous: StatementPage | undefined): Promise<StatementPage> {
+    const before = previous?.changes;
     try {
-      for await (const page of this.#load()) {
-        this.#revision = page.revision;
-        for (const warning of page.warnings ?? []) this.#warnings.add(warning);
-        if (page.changes !== undefined) changes = sumOfChanges(changes, page.changes);
-        yield { ...page, changes };
-      }
+      const page = await this.#load(previous);
+      this.#revision = page.revision;
+      for (const warning of page.warnings ?? []) this.#warnings.add(warning);
+      if (before === undefined) return page;
+      return { ...page, changes: page.changes === undefined ? before : sumOfChanges(before, page.changes) };
     } catch (error) {
       // The outcome of this error is that of one page.
-      throw changes !== undefined && error instanceof HoldfastError
-        ? new StatementError(changes, error)
+      throw before !== undefined && error instanceof HoldfastError
+        ? new StatementError(before, error)
         : error;
     }
   }
 
   async *[Symbol.asyncIterator](): AsyncGenerator<T, void, undefined> {
-    let changes: ChangedRows | undefined;
-    for await (const page of this.#pages()) {
-      // An empty result would look like that of the explained statement.
-      if (page.plan !== undefined) throw badRequest('EXPLAIN has no rows: call plan() for its result');
-      ({ changes } = page);
-      if (changes !== undefined) yield* this.#parseReturned(page.rows);
-      else for (const row of page.rows) yield parseRow(row, this.#bigint) as T;
+    for (let page = await this.#begin(); ; page = await this.#next(page)) {
+      for (const row of this.#parsePage(page)) yield row;
+      if (page.cursor === undefined) return;
     }
-    if (changes !== undefined && changes.failed > 0) throw new StatementError(changes);
+  }
+
+  /** The rows of a `SELECT` are parsed one at a time, so that a reader gets those before an unreadable one. */
+  *#parsePage({ rows, plan, changes }: StatementPage): Generator<T, void, undefined> {
+    // An empty result would look like that of the explained statement.
+    if (plan !== undefined) throw badRequest('EXPLAIN has no rows: call plan() for its result');
+    if (changes === undefined) {
+      for (const row of rows) yield parseRow(row, this.#bigint) as T;
+      return;
+    }
+    yield* this.#parseReturned(rows);
+    if (changes.failed > 0) throw new StatementError(changes);
   }
 
   /** All at once, so that a caller gets each row either from the result or from the error. */
@@ -148,8 +153,11 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
   /** All rows. */
   async all(): Promise<T[]> {
     const rows: T[] = [];
-    for await (const row of this) rows.push(row);
-    return rows;
+    // Without the asynchronous iterator, which would cost several promises for each row.
+    for (let page = await this.#begin(); ; page = await this.#next(page)) {
+      for (const row of this.#parsePage(page)) rows.push(row);
+      if (page.cursor === undefined) return rows;
+    }
   }
 
   /** The first row; undefined when there is none. */
@@ -167,10 +175,9 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
    */
   async page(): Promise<QueryPage<T>> {
     if (writes(this.#text)) throw badRequest('page() needs a SELECT');
-    let last: StatementPage | undefined;
-    for await (last of this.#run()) if (last.rows.length > 0) break;
-    assert(last !== undefined, 'a statement has at least one page');
-    const { rows, cursor, revision } = last;
+    let page = await this.#next(undefined);
+    while (page.rows.length === 0 && page.cursor !== undefined) page = await this.#next(page);
+    const { rows, cursor, revision } = page;
     return { rows: rows.map((row) => parseRow(row, this.#bigint) as T), cursor, revision };
   }
 
@@ -178,26 +185,16 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
   async plan(): Promise<StatementPage['plan']> {
     if (!['explain', 'invalid'].includes(classifyStatement(this.#text)))
       throw badRequest('plan() needs a statement that begins with EXPLAIN');
-    for await (const { plan } of this.#pages()) return plan;
-    return undefined;
+    return (await this.#begin()).plan;
   }
 
   /** For `INSERT`, `UPDATE` and `DELETE`: executes the whole statement and returns the result for its rows. */
   async changes(): Promise<ChangedRows & { readonly revision: Revision }> {
-    let sum: ChangedRows = { changed: 0, failed: 0, failures: [], atomic: false };
-    let revision = 0 as Revision;
-    for await (const { changes, ...page } of this.#pages()) {
-      ({ revision } = page);
-      if (changes === undefined && writes(this.#text)) {
-        const detail = 'the statement has been executed, but it changes an index and has no counts of rows';
-        throw new HoldfastError('HF_BAD_REQUEST', { detail, outcome: 'applied' });
-      }
-      if (changes === undefined) {
-        throw new HoldfastError('HF_BAD_REQUEST', { detail: 'the statement reads rows, and changes none' });
-      }
-      sum = changes;
-    }
-    return { ...sum, revision };
+    const { changes, revision } = await this.#begin();
+    if (changes !== undefined) return { ...changes, revision };
+    if (!writes(this.#text)) throw badRequest('the statement reads rows, and changes none');
+    const detail = 'the statement has been executed, but it changes an index and has no counts of rows';
+    throw new HoldfastError('HF_BAD_REQUEST', { detail, outcome: 'applied' });
   }
 }
 
@@ -214,41 +211,24 @@ export function queryOver<T>(
   options: QueryOptions,
   abort?: Abort,
 ): Query<T> {
-  const {
-    consistency = 'strong',
-    idempotencyKey,
-    pageSize,
-    signal,
-    bigint = false,
-    cursor: start,
-    at: _,
-    ...rest
-  } = options;
-  if (start !== undefined && writes(text)) throw badRequest('the option cursor needs a SELECT');
-  const request = {
-    ...rest,
+  const { consistency = 'strong', idempotencyKey, pageSize, bigint = false, at: _, ...rest } = options;
+  if (options.cursor !== undefined && writes(text)) throw badRequest('the option cursor needs a SELECT');
+  const request: StatementRequest = Object.assign(rest, {
     revision: readRevision(options),
     text,
     parameters: parameters.map(encodeParameter),
     consistency: Consistency[consistency],
     rowsMax: pageSize,
     idempotencyKey: idempotencyKeyBytes(idempotencyKey),
-  };
+  });
   const runner = createRunner(request);
-  return new Query(
-    text,
-    async function* () {
-      let cursor = start;
-      do {
-        // The first page is small, for a short delay. Further pages are large, for fewer requests.
-        const page = await loadPage(runner, { ...request, signal, cursor, isStreamed: cursor !== start });
-        yield page;
-        ({ cursor } = page);
-      } while (cursor !== undefined);
-    },
-    bigint,
-    abort,
-  );
+  // The first page is small, for a short delay. Further pages are large, for fewer requests.
+  const load: LoadPage = (previous) =>
+    loadPage(
+      runner,
+      previous === undefined ? request : { ...request, cursor: previous.cursor, isStreamed: true },
+    );
+  return new Query(text, load, bigint, abort);
 }
 
 /** Ends as soon as the signal of the request is aborted, although the cluster may still finish the page. */

@@ -101,7 +101,7 @@ export class QueryCoordinator implements StatementRunner {
     } catch (error) {
       // Work that ends at a limit has not been charged.
       if (error instanceof CostError) this.#planningPacer.charge(STEPS_MAX);
-      throw toApiError(error);
+      throw toApiError(error, cursor !== undefined);
     }
   }
 
@@ -195,14 +195,16 @@ function checkFitsTransaction({ consistency = Consistency.strong, idempotencyKey
 }
 
 /** Converts errors of the query library to those of the API. */
-function toApiError(error: unknown): unknown {
+function toApiError(error: unknown, hasCursor: boolean): unknown {
   if (error instanceof QueryError) return new HoldfastError('HF_QUERY_INVALID', { detail: error.message });
   if (error instanceof QueryRequestError)
     return new HoldfastError('HF_BAD_REQUEST', { detail: error.message });
   if (error instanceof CostError) return new HoldfastError('HF_QUERY_TOO_LARGE', { detail: error.message });
   if (!hasCode(error, 'HF_KEYSPACE_NOT_FOUND')) return error;
   return new HoldfastError(error.code, {
-    detail: 'the keyspace that the statement names does not exist',
+    detail: hasCursor
+      ? 'the keyspace has been replaced, as by a restore, or deleted since the statement began'
+      : 'the keyspace that the statement names does not exist',
     cause: error,
   });
 }

@@ -19,3 +19,22 @@ it('finishes the large changes of more callers than slow nodes can serve within 
     'SELECT MIN(n) AS least, MAX(n) AS most, COUNT(DISTINCT _revision) AS commits FROM "default"';
   expect(await cluster.settle(db.query(counts).all())).toEqual([{ least: 1, most: 1, commits: 3 * CALLERS }]);
 });
+
+it('says how far a change had come when its keyspace was replaced', async () => {
+  const cluster = new SimulatedCluster({ nodes: 1 }).startAll();
+  const db = cluster.connect(0);
+  await cluster.pass(3000);
+  await cluster.settle(db.keyspaces.create('t'));
+  await cluster.settle(db.keyspace('t').setMany(['a', 'b', 'c'].map((key) => [key, { n: 0 }] as const)));
+  const page = db.statements.page.bind(db.statements);
+  db.statements.page = async (request) => {
+    if (request.cursor === undefined) return page(request);
+    await db.keyspaces.delete('t');
+    await db.keyspaces.create('t');
+    return page(request);
+  };
+  const change = db.query('UPDATE t SET n = 1 WHERE TRUE', [], { pageSize: 2 }).changes();
+  await expect(cluster.settle(change)).rejects.toThrow(
+    /2 rows were changed up to the key "b".*the keyspace has been replaced/,
+  );
+});

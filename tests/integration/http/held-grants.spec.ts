@@ -5,6 +5,7 @@ import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { afterAll, beforeAll, expect, it, vi } from 'vitest';
 import { Http, parseBody } from '../../framework/http.ts';
 import { InProcessCluster } from '../../framework/in-process-cluster.ts';
+import { connect as connectClient } from '../../framework/patient-client.ts';
 
 const LONG_MS = 600_000;
 const JSON_TYPE = { 'content-type': 'application/json' };
@@ -36,9 +37,11 @@ afterAll(async () => {
 const times = <T>(length: number, create: (i: number) => T): T[] =>
   Array.from({ length }, (_, i) => create(i));
 
-async function createKey(requestsPerSecond: number): Promise<string> {
+/** @param limit a number is one of requests per second */
+async function createKey(limit: number | object): Promise<string> {
+  const limits = typeof limit === 'number' ? { requestsPerSecond: limit } : limit;
   const grants = [{ role: 'write', keyspace: 'default' }];
-  const body = JSON.stringify({ tenant: 'limited', grants, limits: { requestsPerSecond } });
+  const body = JSON.stringify({ tenant: 'limited', grants, limits });
   const created = await cluster.http.request('POST', '/v1/api-keys', { body, headers: JSON_TYPE });
   return (parseBody(created) as { readonly key: string }).key;
 }
@@ -126,6 +129,40 @@ it('a receive returns the messages that the budget covers together with their ac
   expect(answers.map(({ status }) => status)).toEqual([200, 200, 200]);
   // Only the request of the transaction has cost anything.
   expect(await receive(post, 'covered')).toHaveLength(9);
+});
+
+it.each([
+  ['requests', { requestsPerSecond: 2 }],
+  ['bytes', { bytesPerSecond: 1000 }],
+])('a transaction acknowledges a message although its key has no %s left', async (name, limits) => {
+  await fill(name, 1);
+  const token = await createKey(limits);
+  await using db = await connectClient(cluster.gatewayUrl, { token });
+  const [post, keys] = [connect(token), db.keyspace('default')];
+  const [message] = await db.queue(name).receive({ visibilityMs: LONG_MS });
+  if (name === 'bytes') await keys.set('large', 'x'.repeat(100_000));
+  expect(await post(`queues/${name}:receive`, {})).toMatchObject({ status: 429 });
+  const atomic = keys.atomic().acknowledge(message);
+  for (let i = 0; i < 10; i++) atomic.set(`${name}/${i}`, i);
+  await atomic.commit();
+  expect(await root.queue(name).stats()).toMatchObject({ waiting: 0, inFlight: 0, dead: 0 });
+  // The steps are a debt now.
+  nowMs += 4000;
+  expect(await post(`queues/${name}:receive`, {})).toMatchObject({ status: 429 });
+});
+
+it('a transaction cannot evade a limit by declaring an acknowledgement', async () => {
+  await fill('evaded', 1);
+  const post = connect(await createKey(2));
+  const [{ receipt }] = await receive(post, 'evaded');
+  const acknowledge = [{ name: 'evaded', receipt: receipt.replace(/\.\w{16}\./, `.${'0'.repeat(16)}.`) }];
+  const reads = times(100, (i) => ({ op: 'get', key: `k${i}` }));
+  const send = async (body: object): Promise<number> =>
+    (await post('/v1/transactions', body, { 'holdfast-acknowledges': 'true' })).status;
+  expect([await send({ then: reads }), await send({ acknowledge, else: reads })]).toEqual([400, 400]);
+  const statuses: number[] = [];
+  for (let i = 0; i < 20; i++) statuses.push(await send({ acknowledge, then: reads }));
+  expect(statuses).toEqual([...times(19, () => 412), 429]);
 });
 
 it('only the first acknowledgement of a real delivery is prepaid', FULL_SCALE_ONLY, async () => {

@@ -27,7 +27,10 @@ const QUEUED_STEP_MS = 50;
 /** The requests that renew or end a lease, a lock, a leadership or a delivery. */
 const UPKEEP_TARGET =
   /^\/v1\/(?:leases|keyspaces\/[^/]+\/(?:locks|elections|queues))\/[^?]+:(?:renew|release|resign|extend|acknowledge|retry)$/;
-/** The requests that ask for a new one. */
+const TRANSACTION_TARGET = /^\/v1\/transactions(?:\?|$)/;
+/** So many bytes in the body of a transaction take as much of the reserve as one operation. */
+const UPKEEP_BODY_BYTES = 16 * 1024;
+/** The requests that ask for a new grant. */
 const GRANT_TARGET =
   /^\/v1\/(?:leases|keyspaces\/[^/]+\/(?:locks|elections|queues)\/[^?]+:(?:acquire|campaign|receive))$/;
 
@@ -123,9 +126,22 @@ export function isUpkeep({ method, url }: Pick<FastifyRequest, 'method' | 'url'>
 }
 
 /** How the budget of its caller admits the request. */
-export function classifyRequest(request: Pick<FastifyRequest, 'method' | 'url'>): RequestKind {
-  if (isUpkeep(request)) return 'upkeep';
+export function classifyRequest(request: Pick<FastifyRequest, 'method' | 'url' | 'headers'>): RequestKind {
+  if (isUpkeep(request)) return { upkeep: 1 };
+  const upkeep = countDeclaredUpkeep(request);
+  if (upkeep > 0) return { upkeep };
   return request.method === 'POST' && GRANT_TARGET.test(request.url) ? 'grant' : 'other';
+}
+
+/**
+ * What a transaction takes from the reserve of its caller before its body is read, or 0 if it is admitted like other requests. It must
+ * declare its acknowledgements in a header, because the body of a request that exceeds a limit is never read.
+ */
+export function countDeclaredUpkeep({ url, headers }: Pick<FastifyRequest, 'url' | 'headers'>): number {
+  if (headers['holdfast-acknowledges'] !== 'true' || !TRANSACTION_TARGET.test(url)) return 0;
+  if (headers['transfer-encoding'] !== undefined) return 0;
+  // The headers of a request in a pipeline are not verified, but its body is small.
+  return 1 + Math.max(0, Math.floor(Number(headers['content-length']) / UPKEEP_BODY_BYTES) || 0);
 }
 
 function tickExchanges(fastify: FastifyInstance, exchanges: Exchanges, clock: Pick<Clock, 'schedule'>): void {

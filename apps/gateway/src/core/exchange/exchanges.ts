@@ -12,7 +12,7 @@ import type { Services } from '../caller/services.ts';
 export const EXCHANGES_TICK_MS = 1000;
 
 /** Whether a request asks for a grant, or renews or ends one: see `Budget`. */
-export type RequestKind = 'grant' | 'upkeep' | 'other';
+export type RequestKind = 'grant' | 'other' | { readonly upkeep: number };
 
 export interface ExchangesParts {
   readonly authenticator: Authenticator;
@@ -72,7 +72,7 @@ export class Exchanges {
     if (budget === undefined) return;
     const nowMs = this.#accounts.monotonicMs();
     try {
-      if (kind === 'upkeep') budget.admitUpkeep(nowMs);
+      if (typeof kind === 'object') budget.admitUpkeep(nowMs, kind.upkeep);
       else if (kind === 'grant') budget.admitGrant(nowMs);
       else budget.admit(nowMs);
     } catch (error) {

@@ -181,8 +181,8 @@ export class RequestContext {
     if (count > 1) this.caller.budget?.admit(this.#nowMs, count - 1);
   }
 
-  /** Counts the acknowledgements of a transaction, for which their receives have paid. @throws HoldfastError HF_QUOTA_EXCEEDED */
-  admitAcknowledgements(count: number): void {
+  /** Counts operations that end deliveries, and so use the reserve of the caller. @throws HoldfastError HF_QUOTA_EXCEEDED */
+  admitUpkeep(count: number): void {
     if (count > 0) this.caller.budget?.admitUpkeep(this.#nowMs, count);
   }
 

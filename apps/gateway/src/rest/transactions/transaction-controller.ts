@@ -1,6 +1,6 @@
 import { RequireToken } from '@holdfast/access';
 import { Endpoint, Resource } from '@holdfast/http';
-import { type Json, json, ref, REQUEST_ID, toJsonSchema, success } from '@holdfast/http/openapi';
+import { type Json, json, parameter, ref, REQUEST_ID, toJsonSchema, success } from '@holdfast/http/openapi';
 import { Controller, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import type { z } from 'zod';
@@ -63,6 +63,13 @@ const TRANSACTION_SCHEMAS: Readonly<Record<string, Json>> = {
   },
 };
 
+const ACKNOWLEDGES = parameter(
+  'header',
+  'Holdfast-Acknowledges',
+  'Declares that the transaction acknowledges a message and has no steps in `else`. It is then admitted although its caller has reached a rate limit, and charged afterwards.',
+  { type: 'string', enum: ['true'] },
+);
+
 type Envelope = z.output<typeof envelopeSchema>;
 
 /** Checks and steps, all applied at one revision or not at all. */
@@ -81,7 +88,7 @@ export class TransactionController {
       'Checks are held against the state in front of the transaction. When all hold, the steps of `then` happen, at ' +
       'one revision, each seeing what the ones before it wrote; else those of `else` do, or, without them, nothing. ' +
       'The keys can be in any keyspaces. With `fences`, `enqueue`, `acknowledge`, `cancel`, `reschedule` or a `lease`, `else` can only read.',
-    parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY, VALUE_ENCODING],
+    parameters: [DEADLINE, REQUEST_ID, ...IDEMPOTENCY, VALUE_ENCODING, ACKNOWLEDGES],
     requestBody: { required: true, content: json(describeBody()) },
     responses: {
       ...WRITE_PROBLEMS,

@@ -29,14 +29,13 @@ export function respondToTransaction(
 ): void {
   const {
     operation: { transaction },
-    caller,
+    onAcknowledged,
     checkPositions,
     hasElse,
     asBase64,
   } = validated;
   const { succeeded, replayed } = result;
-  if (succeeded && !replayed && transaction.acknowledge !== undefined)
-    caller.refundDeliveries(transaction.acknowledge.length);
+  if (succeeded && !replayed && transaction.acknowledge !== undefined) onAcknowledged();
   const { failedCheck: expanded, results } = result.transaction();
   const failedCheck = expanded === undefined ? undefined : checkPositions[expanded];
   if (!succeeded && !hasElse) {

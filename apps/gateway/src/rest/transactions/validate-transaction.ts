@@ -1,10 +1,10 @@
-import type { Caller } from '@holdfast/access';
 import { JSON_TEXT_MEMBERS, listQueueSteps } from '@holdfast/coordination';
 import { utf8 } from '@holdfast/io';
-import { countStatementReads, OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
+import { countStatementReads, HoldfastError, OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
 import type { z } from 'zod';
 import type { TransactionOperation } from '@holdfast/client';
 import { runToEnd } from '@holdfast/http';
+import { countDeclaredUpkeep } from '../../core/access-gate.ts';
 import { getRequestContext } from '../../core/exchange/request-context.ts';
 import { readIdempotency } from '../../core/idempotency.ts';
 import { readDeadline, wantsBase64 } from '../../core/request-options.ts';
@@ -29,7 +29,8 @@ type Envelope = z.output<typeof envelopeSchema>;
 /** A valid transaction, and what its response depends on. */
 export interface ValidatedTransaction {
   readonly operation: TransactionOperation;
-  readonly caller: Caller;
+  /** Call this when the cluster has confirmed that the transaction has ended deliveries, which it does once for each. */
+  readonly onAcknowledged: () => void;
   /** For each check of the operation, its position in the body. */
   readonly checkPositions: readonly number[];
   readonly hasElse: boolean;
@@ -54,8 +55,17 @@ export async function validateTransaction(
   const steps = [...checks, ...success, ...failure];
   const named = [...fences, ...listQueueSteps(transaction)];
   const { keyspace, key } = steps.at(0) ?? { keyspace: named[0].keyspace, key: utf8(named[0].name) };
-  exchange.admitOperations(steps.length + named.length - acknowledge.length);
-  exchange.admitAcknowledgements(acknowledge.length);
+  const operations = steps.length + named.length - acknowledge.length;
+  const declared = countDeclaredUpkeep(request);
+  if (declared > 0 && (acknowledge.length === 0 || failure.length > 0)) {
+    const detail =
+      'a transaction with Holdfast-Acknowledges must acknowledge a message, and have no steps in else';
+    throw new HoldfastError('HF_BAD_REQUEST', { detail });
+  }
+  // Its steps become a debt only when its receipts have proved to be real. Until then, the reserve limits them (ADR 0144).
+  const deferred = declared > 0 ? operations : 0;
+  exchange.admitOperations(operations - deferred);
+  exchange.admitUpkeep(acknowledge.length + deferred);
   if (reads !== undefined) exchange.spendReads(countStatementReads(checks));
   const { idempotencyKey, idempotencyScope, repeatedSince } = readIdempotency(request);
   const deadlineMs = readDeadline(request);
@@ -70,7 +80,10 @@ export async function validateTransaction(
       repeatedSince,
       deadlineMs,
     },
-    caller: exchange.caller,
+    onAcknowledged: () => {
+      exchange.caller.refundDeliveries(declared + acknowledge.length + deferred);
+      exchange.spendOperations(deferred);
+    },
     checkPositions,
     hasElse: body.else !== undefined,
     asBase64: wantsBase64(request.headers),

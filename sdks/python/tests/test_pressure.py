@@ -225,6 +225,51 @@ def test_an_explicit_deadline_limits_a_whole_bulk_call(name: str, clock: Clock) 
 
 
 @pytest.mark.anyio
+@pytest.mark.parametrize("code", ["HF_DEADLINE_EXCEEDED", "HF_CANCELLED"])
+async def test_a_bulk_call_ends_while_its_input_stalls(
+    db: AsyncClient, name: str, clock: Clock, code: str
+) -> None:
+    is_stalled = asyncio.Event()
+
+    async def entries() -> AsyncIterator[tuple[str, int]]:
+        for n in range(300):
+            yield f"{name}/{n}", n
+        is_stalled.set()
+        await asyncio.Event().wait()
+
+    async with connect() as other:
+        call = asyncio.ensure_future(other.keyspace("default").set_many(entries(), deadline_ms=PATIENCE_MS))
+        await is_stalled.wait()
+        if code == "HF_CANCELLED":
+            await other.close()
+        else:
+            clock.advance(PATIENCE_MS)
+        with fails(code, "unknown") as caught:
+            await call
+    assert isinstance(caught.value, BatchError)
+    stored = await db.keyspace("default").count(prefix=name)
+    outcomes = [getattr(result, "outcome", "applied") for result in caught.value.results]
+    assert outcomes == ["applied"] * stored + ["not_applied"] * (300 - stored)
+
+
+def test_a_change_waits_for_a_rate_limit_beyond_its_deadlines(name: str, proxy: Proxy, clock: Clock) -> None:
+    with Client(URL, token=TOKEN, deadline_ms=PATIENCE_MS) as db:
+        db.keyspace("default").set_many((f"{name}/{n}", {"n": 0}) for n in range(501))
+        grants: Any = [{"role": "write", "keyspace": "default"}]
+        token = db.access.create_key(tenant=name, grants=grants, requests_per_second=200).key
+    delays_ms = iter([10 * DEADLINE_MS])
+
+    def delay_a_refusal(data: bytes) -> bool:
+        if data.startswith(b"HTTP/1.1 429"):
+            clock.advance(next(delays_ms, 0))
+        return False
+
+    proxy.loses = delay_a_refusal
+    with Client(proxy.url, token=token, deadline_ms=DEADLINE_MS) as db:
+        assert db.execute(f"UPDATE default SET n = 1 WHERE _key LIKE '{name}/%'").changed == 501
+
+
+@pytest.mark.anyio
 async def test_a_read_overtakes_a_backlog_of_writes(name: str) -> None:
     async with connect(max_connections=1) as db:
         keys = db.keyspace("default")

@@ -25,7 +25,7 @@ _BRIEF_CALL_MS_MAX = 120_000
 
 Pool: TypeAlias = Literal["calls", "control", "renewals", "releases", "settlements", "polls", "watches"]
 # `starts` has the first requests of transactions with a function, and `begun` has their later ones.
-Lane: TypeAlias = Literal["reads", "writes", "requests", "large", "bulk", "starts", "begun"]
+Lane: TypeAlias = Literal["reads", "writes", "requests", "large", "bulk", "starts", "begun", "changes"]
 
 
 @dataclass
@@ -47,7 +47,8 @@ class Request:
             Of the other `calls`, those for locks, leases, receives and administration use `control`.
         lane: Where it waits for room in the window, unless that follows from its kind and its cost.
         keys: The number of its operations or messages, if its path does not name one key.
-        continues: Whether it is a later request of a bulk call.
+        is_change: Whether it belongs to an UPDATE or DELETE, whose idempotency key lasts for a day.
+        has_cursor: Whether it is a later batch of such a statement.
         steps: The gateway applies the deadline to each step of its work, so the response can take longer.
         keeps_digits: Whether the fractions in the response remember their text, for a model.
         has_write_window: Whether it can write to a leaderless keyspace; see `WriteWindows`.
@@ -69,7 +70,8 @@ class Request:
     pool: Pool = "calls"
     lane: Lane | None = None
     keys: int = 0
-    continues: bool = False
+    is_change: bool = False
+    has_cursor: bool = False
     steps: int = 1
     keeps_digits: bool = False
     has_write_window: bool = False

@@ -48,8 +48,13 @@ def is_answer(error: HoldfastError) -> bool:
 
 
 def is_refusal(error: HoldfastError) -> bool:
-    """Whether the request has only come too early. Unlike a rate limit, a full quota has no `Retry-After`."""
-    return error.code == "HF_OVERLOADED" or (error.code == "HF_QUOTA_EXCEEDED" and error.retry_after_ms > 0)
+    """Whether the request has only come too early."""
+    return error.code == "HF_OVERLOADED" or is_rate_limit(error)
+
+
+def is_rate_limit(error: HoldfastError) -> bool:
+    """Unlike a rate limit, a full quota has no `Retry-After`."""
+    return error.code == "HF_QUOTA_EXCEEDED" and error.retry_after_ms > 0
 
 
 def final_outcome(kind: str, error: HoldfastError, maybe_applied: bool) -> Outcome:

@@ -34,6 +34,10 @@ class Window:
     def note_refusal(self, sent_ms: float, now_ms: float) -> None:
         self._decrease(0.5, sent_ms, now_ms)
 
+    def reset(self) -> None:
+        """Forgets what was learned from earlier calls, which may have been cheaper than the next ones."""
+        self.size, self._base_ms = WINDOW_INITIAL, 0.0
+
     def _decrease(self, factor: float, sent_ms: float, now_ms: float) -> None:
         # A call from before the last decrease says nothing about the present size.
         if sent_ms >= self._decreased_ms:

@@ -237,7 +237,7 @@ class _Sender:
 
     def __init__(self, transport: AsyncTransport, options: dict[str, Any]) -> None:
         self._transport = transport
-        self._call: AsyncBulkCall[_Operation] = AsyncBulkCall(options, transport.deadline_ms)
+        self._call: AsyncBulkCall[_Operation] = AsyncBulkCall(options, transport)
         # The keys with a write whose outcome is unknown.
         self._uncertain: set[tuple[str, bytes]] = set()
 

@@ -1,7 +1,8 @@
 """Divides the input of a bulk call into groups, and accounts for each of its entries (ADR 0172)."""
 
+import asyncio  # async only
 import math
-from collections.abc import Callable, Sized
+from collections.abc import AsyncIterator, Callable, Sized
 from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
 
@@ -10,6 +11,7 @@ from .._errors import HoldfastError
 from .._protocol import Request, positive
 from .._results import batch_error
 from .._retries import now_ms
+from .transport import AsyncTransport
 
 T = TypeVar("T")
 E = TypeVar("E", bound="Entry")
@@ -40,20 +42,21 @@ class AsyncBulkCall(Generic[E]):
     It has no room in the window while it reads, so its input can come from calls of the same client.
     """
 
-    def __init__(self, options: dict[str, Any], default_deadline_ms: int) -> None:
+    def __init__(self, options: dict[str, Any], transport: AsyncTransport) -> None:
+        self._transport = transport
         self._ends_ms = self._margin_ms = math.inf
         if "deadline_ms" in options:
             deadline_ms = positive("deadline_ms", options["deadline_ms"])
             self._ends_ms = now_ms() + deadline_ms
-            self._margin_ms = min(deadline_ms, default_deadline_ms) / 10
+            self._margin_ms = min(deadline_ms, transport.deadline_ms) / 10
         self._requests = 0
 
     def prepare(self, request: Request) -> Request:
         """Makes a request the next one of this call. Raises an error if too little time is left for it."""
-        request.lane, request.continues = "bulk", self._requests > 0
+        request.lane = "bulk"
         if self._ends_ms < math.inf:
             if (left_ms := self._ends_ms - now_ms()) < self._margin_ms:
-                raise HoldfastError("HF_DEADLINE_EXCEEDED", "the deadline has passed", retryable=True)
+                raise _late()
             request.options = request.options | {"deadline_ms": math.ceil(left_ms)}
         self._requests += 1
         return request
@@ -79,7 +82,7 @@ class AsyncBulkCall(Generic[E]):
         while unsent is None:
             entry = None
             try:
-                if (item := await anext(items, _END)) is not _END:
+                if (item := await self._read(source, items)) is not _END:
                     count += 1
                     entry = encode(item)
             except Exception as error:
@@ -104,6 +107,34 @@ class AsyncBulkCall(Generic[E]):
         if any(isinstance(result, HoldfastError) for result in results):
             raise batch_error(results, has_effect)
         return results
+
+    async def _read(self, source: BulkInput[T], items: AsyncIterator[T]) -> Any:
+        """The next item, or `_END`. Raises an error at the deadline, and when the client is closed."""
+        self._transport.check_open()
+        if now_ms() >= self._ends_ms:
+            raise _late()
+        if hasattr(source, "__aiter__"):  # async only
+            timeout = asyncio.timeout(
+                None if self._ends_ms == math.inf else (self._ends_ms - now_ms()) / 1000
+            )
+            # It runs in the task of the caller, whose context and cancel scopes the input may depend on.
+            interrupt = lambda _: None if timeout.expired() else timeout.reschedule(0)  # noqa: E731
+            self._transport.on_close.add(interrupt)
+            try:
+                async with timeout:
+                    return await anext(items, _END)
+            except TimeoutError:
+                if not timeout.expired():
+                    raise
+                self._transport.check_open()
+                raise _late() from None
+            finally:
+                self._transport.on_close.discard(interrupt)
+        return await anext(items, _END)
+
+
+def _late() -> HoldfastError:
+    return HoldfastError("HF_DEADLINE_EXCEEDED", "the deadline has passed", retryable=True)
 
 
 def _unsent(cause: Exception) -> HoldfastError:

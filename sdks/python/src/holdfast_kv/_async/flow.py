@@ -9,16 +9,18 @@ from typing import TypeVar
 from .._asyncio_runtime import Flag, Returns
 from .._errors import HoldfastError
 from .._protocol import Lane, Request
-from .._retries import final_outcome, is_answer, is_refusal, now_ms
-from .._window import KEY_COST, REQUEST_COST, WINDOW_INITIAL, WINDOW_MIN, Window
+from .._retries import final_outcome, is_answer, is_rate_limit, is_refusal, now_ms
+from .._window import KEY_COST, REQUEST_COST, WINDOW_MIN, Window
 
 T = TypeVar("T")
 
 # A lane with less than this in flight ignores the window.
 _LANE_RESERVE = 16 * 1024
 _IDLE_MS = 1000
-# A refused call is sent again for this long, which is well within the lifetime of its idempotency key.
-_REFUSED_DEADLINES_MAX, _REFUSED_MS_MAX = 6, 60_000
+# A call is sent again for this many deadlines after its first attempt, or after a wait for a rate limit.
+_RESEND_DEADLINES_MAX = 6
+# No attempt begins later than this, which is within the lifetime of the idempotency key of the first one.
+_RESEND_MS_MAX, _CHANGE_RESEND_MS_MAX = 180_000, 3_600_000
 
 
 class Ticket:
@@ -32,6 +34,7 @@ class Ticket:
         size = len(request.body) if isinstance(request.body, bytes) else 0
         self.cost = size + (keys * KEY_COST or REQUEST_COST) if request.pool == "calls" else 0
         self.lane = (_choose_lane(request, self.cost, keys), self.is_explicit)
+        self.resend_ms_max = _CHANGE_RESEND_MS_MAX if request.is_change else _RESEND_MS_MAX
         self.turn = Flag()
         # Default deadlines end in the order of a lane, so only its first call needs a timer.
         self.has_timer = self.is_explicit
@@ -47,9 +50,9 @@ class Ticket:
 
 
 def _choose_lane(request: Request, cost: int, keys: int) -> Lane:
-    # The idempotency key of a request that its caller sends again must not expire behind a backlog.
-    if request.sent_ms:
-        return "begun"
+    # A change waits longer than other calls, whose timers it would delay in their lane.
+    if request.is_change:
+        return "changes"
     if request.lane is not None:
         return request.lane
     # A large call that gets no answer fills the window, but not the reserve of the small ones.
@@ -79,6 +82,8 @@ class AsyncFlowControl:
         self._lanes: defaultdict[tuple[Lane, bool], _Lane] = defaultdict(_Lane)
         self._lock = threading.RLock()
         self._answered_ms = self._released_ms = 0.0
+        # The end of the latest wait that a rate limit has asked for. Until then, nothing counts as stalled.
+        self._limited_until_ms = 0.0
 
     @property
     def in_flight(self) -> int:
@@ -119,21 +124,33 @@ class AsyncFlowControl:
     def allows_retry(self, ticket: Ticket, error: HoldfastError, delay_ms: float) -> bool:
         """Whether there is time for an attempt after this delay.
 
-        A refused call keeps its room. Like a waiting one, it lasts while others are answered, and its default
-        deadline begins when it is sent again.
+        A refused call keeps its room. Like a waiting one, it lasts while others are answered or a rate limit
+        holds them up, and its default deadline begins when it is sent again.
         """
-        retry_ms, deadline_ms = now_ms() + delay_ms, ticket.deadline_ms
-        if ticket.is_explicit or not ticket.cost or not is_refusal(error):
+        request, retry_ms, deadline_ms = ticket.request, now_ms() + delay_ms, ticket.deadline_ms
+        # An UPDATE or DELETE must not stay half applied.
+        has_begun = request.has_cursor or request.maybe_applied or error.outcome != "not_applied"
+        if (
+            ticket.is_explicit
+            or not ticket.cost
+            or not (is_refusal(error) or (request.is_change and has_begun))
+        ):
             # The last tenth is too short for an attempt, whose timeout would make the outcome unknown.
             return retry_ms < ticket.ends_ms - deadline_ms / 10
-        limit_ms = ticket.sent_ms + max(
-            deadline_ms, min(_REFUSED_DEADLINES_MAX * deadline_ms, _REFUSED_MS_MAX)
-        )
-        # A rate limit admits a large request on credit, and the next one has to wait for that debt.
-        if not (ticket.request.continues and error.code == "HF_QUOTA_EXCEEDED"):
-            limit_ms = min(limit_ms, max(ticket.sent_ms, self._answered_ms) + deadline_ms)
+        if retry_ms >= ticket.sent_ms + ticket.resend_ms_max:
+            return False
+        if is_rate_limit(error):
+            self._limited_until_ms = max(self._limited_until_ms, retry_ms)
         ticket.ends_ms = retry_ms + deadline_ms
-        return retry_ms < limit_ms
+        limit_ms = max(ticket.sent_ms, self._limited_until_ms) + _RESEND_DEADLINES_MAX * deadline_ms
+        return retry_ms < min(limit_ms, self._stalls_at_ms(ticket, ticket.sent_ms))
+
+    def _stalls_at_ms(self, ticket: Ticket, since_ms: float) -> float:
+        """When a call with the default deadline gives up waiting, unless an answer arrives first."""
+        moved_ms = max(since_ms, self._answered_ms)
+        limited_until_ms = min(self._limited_until_ms, moved_ms + ticket.resend_ms_max)
+        deadlines = _RESEND_DEADLINES_MAX if ticket.request.is_change else 1
+        return max(moved_ms, limited_until_ms) + deadlines * ticket.deadline_ms
 
     async def _acquire(self, ticket: Ticket) -> None:
         with self._lock:
@@ -149,7 +166,7 @@ class AsyncFlowControl:
             if ticket.is_explicit:
                 ends_ms = ticket.called_ms + 0.9 * ticket.deadline_ms
             else:
-                ends_ms = max(ticket.called_ms, lane.since_ms, self._answered_ms) + ticket.deadline_ms
+                ends_ms = self._stalls_at_ms(ticket, max(ticket.called_ms, lane.since_ms))
             if (left_ms := ends_ms - now_ms()) <= 0:
                 raise _expired(ticket)
             await ticket.turn.wait(left_ms if ticket.has_timer else None)
@@ -166,7 +183,7 @@ class AsyncFlowControl:
 
     def _reset_if_idle(self) -> None:
         if now_ms() - self._released_ms > _IDLE_MS and not self.in_flight:
-            self._window.size = WINDOW_INITIAL
+            self._window.reset()
 
     def _dispatch(self) -> None:
         """Gives room to the lane with the least cost in flight, and among equal ones to each in turn."""

@@ -1,7 +1,6 @@
 """SQL statements. docs/reference/sql.md describes the language."""
 
 import re
-import secrets
 from collections.abc import AsyncIterator, Sequence
 from typing import Any, Generic, TypeVar
 
@@ -9,16 +8,12 @@ from .. import _shapes as shapes
 from .._codecs import check_finite, snapshot, to_model
 from .._errors import HoldfastError, bad_request
 from .._models import load_row
-from .._protocol import PAGE_ROWS_MAX, Request, idempotency_window, positive, present, with_read_options
+from .._protocol import PAGE_ROWS_MAX, Request, positive, present, with_read_options
 from .._results import Changes, QueryPage, statement_error
-from .._retries import backoff_ms, now_ms
 from .pagination import AsyncRows
 from .transport import AsyncTransport
 
 T = TypeVar("T")
-
-# Default deadlines for which a request of an UPDATE or DELETE is repeated, from its last completed batch.
-_STALLED_DEADLINES_MAX = 6
 
 # White space and comments must be those of the server, or a statement that writes could be retried as a read.
 _FIRST_WORD = re.compile(r"(?:[\s\ufeff]|--[^\r\n]*|/\*.*?\*/)*+(\w*)", re.DOTALL)
@@ -134,33 +129,6 @@ def prepare_change(text: str, parameters: Sequence[Any]) -> dict[str, Any]:
     return _statement(text, parameters) | {"limit": PAGE_ROWS_MAX}
 
 
-async def _send_batch(transport: AsyncTransport, request: Request, has_begun: bool) -> dict[str, Any]:
-    """Repeats what the transport has given up, so that a large change does not stay half applied."""
-    options = request.options
-    stalled_ms = _STALLED_DEADLINES_MAX * transport.deadline_ms
-    stalled_ms = positive("deadline_ms", options.get("deadline_ms", stalled_ms))
-    if "idempotency_key" not in options:
-        options["idempotency_key"] = secrets.token_hex(16)
-        request.headers["holdfast-idempotency-window"] = idempotency_window(stalled_ms)
-    ends_ms, failures = now_ms() + stalled_ms, 0
-    while True:
-        try:
-            page: dict[str, Any] = (await transport.send(request, shapes.RESULT)).json
-            return page
-        except HoldfastError as error:
-            transport.note_failure(request, error)
-            # A statement that has certainly changed nothing fails like any call, unless it only has to wait.
-            is_wanted = has_begun or request.maybe_applied or error.code == "HF_OVERLOADED"
-            delay_ms = error.retry_after_ms + backoff_ms(failures)
-            # The transport has used up an explicit deadline itself.
-            has_time = "deadline_ms" not in options and now_ms() + delay_ms < ends_ms
-            if not (error.retryable and error.outcome != "applied" and is_wanted and has_time):
-                raise
-            if await transport.closed.wait(delay_ms):
-                raise
-        failures += 1
-
-
 async def execute(
     transport: AsyncTransport, text: str, parameters: Sequence[Any], atomic: bool, options: dict[str, Any]
 ) -> Changes:
@@ -174,15 +142,13 @@ async def execute(
         request = Request("POST", "/v1/query", "recorded", dict(options), body=body)
         # A cursor names its keyspace by id, so only the first batch could reach a successor.
         request.sends_repeated_since = cursor is None
+        request.is_change, request.has_cursor = _verb(text) in ("UPDATE", "DELETE"), cursor is not None
         if _verb(text) == "DROP":
             # If a gateway fails during it, a retry runs again, and could drop a successor of the index.
             request.kind = "unrepeatable"
             request.recognizes_copies = True
         try:
-            if _verb(text) in ("UPDATE", "DELETE"):
-                page = await _send_batch(transport, request, has_begun=cursor is not None)
-            else:
-                page = (await transport.send(request, shapes.RESULT)).json
+            page = (await transport.send(request, shapes.RESULT)).json
         except HoldfastError as error:
             if cursor is None:
                 raise

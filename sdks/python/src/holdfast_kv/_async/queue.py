@@ -68,7 +68,7 @@ class AsyncQueue(Generic[T]):
         the call with the same messages adds only the missing batches.
         """
         checked = given(options, EnqueueOptions)
-        call: AsyncBulkCall[Entry] = AsyncBulkCall(checked, self._transport.deadline_ms)
+        call: AsyncBulkCall[Entry] = AsyncBulkCall(checked, self._transport)
         indexes = itertools.count()
 
         async def send(batch: list[Entry]) -> None:

@@ -238,7 +238,7 @@ class _Sender:
 
     def __init__(self, transport: Transport, options: dict[str, Any]) -> None:
         self._transport = transport
-        self._call: BulkCall[_Operation] = BulkCall(options, transport.deadline_ms)
+        self._call: BulkCall[_Operation] = BulkCall(options, transport)
         # The keys with a write whose outcome is unknown.
         self._uncertain: set[tuple[str, bytes]] = set()
 

@@ -2,7 +2,7 @@
 """Divides the input of a bulk call into groups, and accounts for each of its entries (ADR 0172)."""
 
 import math
-from collections.abc import Callable, Sized
+from collections.abc import Callable, Iterator, Sized
 from dataclasses import dataclass, field
 from typing import Any, Generic, TypeVar
 
@@ -11,6 +11,7 @@ from .._protocol import Request, positive
 from .._results import batch_error
 from .._retries import now_ms
 from .._thread_runtime import BulkInput, Returns, iterate
+from .transport import Transport
 
 T = TypeVar("T")
 E = TypeVar("E", bound="Entry")
@@ -41,20 +42,21 @@ class BulkCall(Generic[E]):
     It has no room in the window while it reads, so its input can come from calls of the same client.
     """
 
-    def __init__(self, options: dict[str, Any], default_deadline_ms: int) -> None:
+    def __init__(self, options: dict[str, Any], transport: Transport) -> None:
+        self._transport = transport
         self._ends_ms = self._margin_ms = math.inf
         if "deadline_ms" in options:
             deadline_ms = positive("deadline_ms", options["deadline_ms"])
             self._ends_ms = now_ms() + deadline_ms
-            self._margin_ms = min(deadline_ms, default_deadline_ms) / 10
+            self._margin_ms = min(deadline_ms, transport.deadline_ms) / 10
         self._requests = 0
 
     def prepare(self, request: Request) -> Request:
         """Makes a request the next one of this call. Raises an error if too little time is left for it."""
-        request.lane, request.continues = "bulk", self._requests > 0
+        request.lane = "bulk"
         if self._ends_ms < math.inf:
             if (left_ms := self._ends_ms - now_ms()) < self._margin_ms:
-                raise HoldfastError("HF_DEADLINE_EXCEEDED", "the deadline has passed", retryable=True)
+                raise _late()
             request.options = request.options | {"deadline_ms": math.ceil(left_ms)}
         self._requests += 1
         return request
@@ -80,7 +82,7 @@ class BulkCall(Generic[E]):
         while unsent is None:
             entry = None
             try:
-                if (item := next(items, _END)) is not _END:
+                if (item := self._read(source, items)) is not _END:
                     count += 1
                     entry = encode(item)
             except Exception as error:
@@ -105,6 +107,17 @@ class BulkCall(Generic[E]):
         if any(isinstance(result, HoldfastError) for result in results):
             raise batch_error(results, has_effect)
         return results
+
+    def _read(self, source: BulkInput[T], items: Iterator[T]) -> Any:
+        """The next item, or `_END`. Raises an error at the deadline, and when the client is closed."""
+        self._transport.check_open()
+        if now_ms() >= self._ends_ms:
+            raise _late()
+        return next(items, _END)
+
+
+def _late() -> HoldfastError:
+    return HoldfastError("HF_DEADLINE_EXCEEDED", "the deadline has passed", retryable=True)
 
 
 def _unsent(cause: Exception) -> HoldfastError:

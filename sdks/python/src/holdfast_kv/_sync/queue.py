@@ -69,7 +69,7 @@ class Queue(Generic[T]):
         the call with the same messages adds only the missing batches.
         """
         checked = given(options, EnqueueOptions)
-        call: BulkCall[Entry] = BulkCall(checked, self._transport.deadline_ms)
+        call: BulkCall[Entry] = BulkCall(checked, self._transport)
         indexes = itertools.count()
 
         def send(batch: list[Entry]) -> None:

@@ -209,6 +209,11 @@ class Atomic(AtomicSteps, Builder):
             lane=lane,
             keys=len(self._steps) + sum(map(len, self._parts.values())),
         )
+        if self._acknowledged:
+            # A message would be delivered again if its acknowledgement waited.
+            request.pool = "settlements"
+            if not self._otherwise._steps:
+                request.headers["holdfast-acknowledges"] = "true"
         response = self._transport.send(request, shapes.COMMITTED)
         result = response.json
         if result["succeeded"]:

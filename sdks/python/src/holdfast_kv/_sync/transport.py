@@ -181,6 +181,10 @@ class Transport:
         for pool in session.pools.values():
             pool.close()
 
+    def check_open(self) -> None:
+        if self._is_closing:
+            raise _closed_error()
+
     @contextmanager
     def withdrawing(self, withdraw: Callable[[], Returns[None]]) -> Iterator[None]:
         """Has `close` withdraw a request that waits in the cluster."""
@@ -415,7 +419,7 @@ def _idempotency_headers(request: Request, deadline_ms: int) -> dict[str, str]:
         return {}
     if "idempotency_key" in request.options:
         return {"idempotency-key": _printable("idempotency_key", request.options["idempotency_key"])}
-    window = idempotency_window(deadline_ms)
+    window = "call" if request.is_change else idempotency_window(deadline_ms)
     return {"idempotency-key": secrets.token_hex(16), "holdfast-idempotency-window": window}
 
 

@@ -88,6 +88,12 @@ const BENCH: Cases = {
     file: 'tools/bench/overload.ts',
     needsBuild: true,
   },
+  bursts: {
+    about:
+      'bulk loads, bursts of calls, large changes and rate-limited workers, beside a replicated PostgreSQL',
+    file: 'tools/bench/bursts/main.ts',
+    needsBuild: true,
+  },
   rewrites: {
     about: 'reads of rows with a long history, beside the same reads of fresh rows',
     file: 'tools/bench/rewrites.ts',

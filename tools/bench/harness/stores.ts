@@ -47,6 +47,12 @@ interface Measurable {
 export interface HoldfastStore extends Measurable {
   readonly kind: 'holdfast';
   readonly db: Client;
+  /** Of its gateway. */
+  readonly url: string;
+  /** The directory of its checkout. */
+  readonly root: string;
+  /** Opens another client, which the caller closes. */
+  readonly connect: (token: string) => Promise<Client>;
   /** Only this build has one, and only with `--profile`. */
   readonly profiler: Profiler | undefined;
 }
@@ -93,10 +99,14 @@ async function startHoldfast(
   const sum = (prefix: string): number =>
     sumCpuSeconds(children.filter((child) => child.name.startsWith(prefix)).map(({ pid }) => pid));
   const servers = children.map((child) => child.name);
+  const url = `http://${target.address}`;
   return {
     kind: 'holdfast',
     name,
-    db: stack.use(await client.connect(`http://${target.address}`, { token: ROOT_KEY })),
+    url,
+    root,
+    connect: (token) => client.connect(url, { token }),
+    db: stack.use(await client.connect(url, { token: ROOT_KEY })),
     profiler: profiles === undefined ? undefined : new Profiler(directory, servers, profiles),
     readCpuSeconds: () => ({ gateway: sum('gateway'), nodes: sum('node') }),
   };

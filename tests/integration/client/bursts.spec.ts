@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream';
 import { setImmediate as turn } from 'node:timers/promises';
 import { BatchError, type Client } from '@holdfast/client';
 import { DirectClient } from '@holdfast/client/direct';
@@ -5,6 +6,8 @@ import { open } from '@holdfast/client/http';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { SimulatedCluster } from '@holdfast/sim';
 import { describe, expect, it, onTestFinished } from 'vitest';
+import { importRows } from '../../../apps/cli/src/rows/import-rows.ts';
+import { ClientStore } from '../../../apps/cli/src/store/client-store.ts';
 import { serveClient } from '../../../apps/gateway/src/serve-client.ts';
 
 /** The node receives so many bytes in a millisecond, so two megabytes take longer than a deadline. */
@@ -79,6 +82,23 @@ describe.each(['holdfast://', 'http://'])('a slow cluster over %s', (way) => {
     }
     expect(await run(keys.setMany(source()))).toHaveLength(2500);
     expect(await run(keys.count())).toBe(2500);
+  });
+
+  it('takes an import whose batches need longer than a deadline', FULL_SCALE_ONLY, async () => {
+    const { db, run } = await start(way);
+    const input = rows(250, 10_000).map(([key, text], line) => ({
+      entry: { key: Buffer.from(key), bytes: Buffer.from(text), contentType: 'text/plain' },
+      line,
+    }));
+    const counts = importRows(Readable.from(input), {
+      store: new ClientStore(db, way),
+      keyspace: 'default',
+      keyspaceId: undefined,
+      mayReorder: true,
+      onRefused: ({ message }) => expect.fail(message),
+    });
+    expect(await run(counts)).toEqual({ written: 250, expired: 0 });
+    expect(await run(db.keyspace('default').count())).toBe(250);
   });
 
   it('takes a burst of single calls, and keeps a lock alive meanwhile', FULL_SCALE_ONLY, async () => {

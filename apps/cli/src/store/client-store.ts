@@ -51,7 +51,7 @@ export class ClientStore implements AsyncDisposable {
     );
   }
 
-  private constructor(client: Client, keyScope: string) {
+  constructor(client: Client, keyScope: string) {
     this.keyScope = keyScope;
     this.#client = client;
   }

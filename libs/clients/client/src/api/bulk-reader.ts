@@ -1,8 +1,16 @@
 import { asError } from '@holdfast/io';
-import { HoldfastError } from '@holdfast/wire';
+import type { CallOptions, Transport } from '@holdfast/transport';
+import { DEADLINE_MS_MAX, HoldfastError } from '@holdfast/wire';
+import { cancelledError, closedError } from '../base/error-classification.ts';
+import { findFlow } from '../base/flow/flow-controlled-transport.ts';
 
 /** The input of a bulk call: an array, or any other iterable, such as a generator or a stream. It is read as fast as it can be sent. */
 export type BulkInput<T> = Iterable<T> | AsyncIterable<T>;
+
+/** The call that reads an input. Its explicit deadline, its signal and the closing of its client end a wait for the next entry. */
+interface ReadingCall extends CallOptions {
+  readonly transport: Transport;
+}
 
 /** Reads the input of a bulk call in groups, and converts its entries. It is at most one entry ahead of its groups. */
 export class BulkReader<Entry, Converted> {
@@ -11,6 +19,8 @@ export class BulkReader<Entry, Converted> {
     | { readonly isAsync: true; readonly iterator: AsyncIterator<Entry> };
   readonly #convert: (entry: Entry) => Converted;
   readonly #sizeOf: (converted: Converted) => number;
+  readonly #call: ReadingCall;
+  readonly #endsAtMs: number;
   /** Of a collection; 0 for an iterator. */
   readonly #length: number = 0;
   #readCount = 0;
@@ -18,12 +28,16 @@ export class BulkReader<Entry, Converted> {
   #group: Converted[] = [];
   #groupBytes = 0;
   #isDone = false;
+  #isInterrupted = false;
 
   constructor(
     input: BulkInput<Entry>,
     convert: (entry: Entry) => Converted,
     sizeOf: (converted: Converted) => number,
+    call: ReadingCall,
   ) {
+    this.#call = call;
+    this.#endsAtMs = call.transport.clock.monotonicMs() + (call.deadlineMs ?? Number.POSITIVE_INFINITY);
     this.#convert = convert;
     this.#sizeOf = sizeOf;
     if (!(Symbol.iterator in input)) {
@@ -45,7 +59,7 @@ export class BulkReader<Entry, Converted> {
 
   /**
    * The next group, which is empty only if the input is. An entry above `bytesMax` is alone in its group.
-   * @throws the error of the input or of the conversion
+   * @throws the error of the input or of the conversion; HoldfastError `HF_CANCELLED` or `HF_DEADLINE_EXCEEDED` if the call ends first
    */
   read(bytesMax: number, countMax = Number.POSITIVE_INFINITY): Converted[] | Promise<Converted[]> {
     const source = this.#source;
@@ -80,8 +94,37 @@ export class BulkReader<Entry, Converted> {
   }
 
   async #readAsync(iterator: AsyncIterator<Entry>, bytesMax: number, countMax: number): Promise<Converted[]> {
+    const { transport, signal } = this.#call;
+    const control = findFlow(transport)?.control;
+    if (control?.isClosed === true) throw closedError();
+    if (signal?.aborted === true) throw cancelledError(signal.reason);
+    let reject: (error: HoldfastError) => void;
+    const interruption = new Promise<never>((_, given) => (reject = given));
+    const interrupt = (error: HoldfastError): void => {
+      this.#isInterrupted = true;
+      reject(error);
+    };
+    const abort = (): void => interrupt(cancelledError(signal?.reason));
+    signal?.addEventListener('abort', abort);
+    const stopListening = control?.onClose(() => interrupt(closedError()));
+    const leftMs = Math.max(0, this.#endsAtMs - transport.clock.monotonicMs());
+    const cancelTimer =
+      leftMs <= DEADLINE_MS_MAX
+        ? transport.clock.schedule(leftMs, () => interrupt(lateGroupError()))
+        : undefined;
+    try {
+      return await Promise.race([this.#collect(iterator, bytesMax, countMax), interruption]);
+    } finally {
+      signal?.removeEventListener('abort', abort);
+      stopListening?.();
+      cancelTimer?.();
+    }
+  }
+
+  async #collect(iterator: AsyncIterator<Entry>, bytesMax: number, countMax: number): Promise<Converted[]> {
     for (;;) {
-      const group = this.#add(await iterator.next(), bytesMax, countMax);
+      const step = await iterator.next();
+      const group = this.#isInterrupted ? [] : this.#add(step, bytesMax, countMax);
       if (group !== undefined) return group;
     }
   }

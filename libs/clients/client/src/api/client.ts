@@ -28,9 +28,9 @@ import {
 import { CLIENT, COORDINATION, STATEMENTS } from './arguments/generated/signatures.ts';
 import { checked, checkMethods } from './arguments/signature.ts';
 import { type Query, queryOver, toStatement } from './query/query.ts';
-import { RetryingStatements } from './query/retrying-statements.ts';
 import type { QueryOptions } from './options.ts';
 import type { Statement } from './query/sql-template.ts';
+import { isRefusal } from '../base/error-classification.ts';
 import { FlowControlledTransport } from '../base/flow/flow-controlled-transport.ts';
 import { controlRequest, controlStatements, controlTransaction } from './controlled-calls.ts';
 import { checkedValues } from '../base/refusal.ts';
@@ -107,10 +107,7 @@ export class Client {
     this.keyspaces = parts.keyspaces;
     this.indexes = parts.indexes;
     this.schemas = parts.schemas;
-    this.statements = checked<StatementRunner>(
-      new RetryingStatements(statements, transport, random),
-      STATEMENTS,
-    );
+    this.statements = checked<StatementRunner>(statements, STATEMENTS);
     this.coordination = checked(coordination, COORDINATION);
   }
 
@@ -280,7 +277,7 @@ export class Client {
       { deadlineMs, signal },
       {
         send: (left) => this.#session.coordination.take({ ...rate, keyspace, name }, left),
-        isRepeatable: () => true,
+        isRepeatable: isRefusal,
       },
     );
   }
@@ -295,7 +292,7 @@ export class Client {
       { deadlineMs, signal },
       {
         send: (left) => this.#session.coordination.inspectRateLimit({ ...rate, keyspace, name }, left),
-        isRepeatable: () => true,
+        isRepeatable: isRefusal,
       },
     );
   }

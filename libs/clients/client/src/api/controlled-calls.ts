@@ -1,25 +1,36 @@
 /** The flow control of the calls that are no single operations (ADR 0172). A client that acts for others makes them at once. */
-import { classifyStatement, type StatementRunner } from '@holdfast/query';
-import type { CallOptions, Transport } from '@holdfast/transport';
+import {
+  classifyStatement,
+  isUpdateOrDelete,
+  type Repetition,
+  type StatementPage,
+  type StatementRequest,
+  type StatementRunner,
+} from '@holdfast/query';
+import { type CallOptions, capture, type Transport } from '@holdfast/transport';
 import { DEADLINE_MS_MAX, HoldfastError } from '@holdfast/wire';
+import { finalError, isRefusal } from '../base/error-classification.ts';
 import { findFlow } from '../base/flow/flow-controlled-transport.ts';
 import { Claim } from '../base/flow/lane.ts';
 import { FLOW_DEADLINE_SHARE, FLOW_REQUEST_BYTES } from '../base/limits.ts';
+import { passedByAllRanges } from '../base/retry/write-windows.ts';
 
 interface ControlledRequest<Options, Result> {
   /** The cost of its content. Default 0. */
   readonly bytes?: number;
   /** Gets the options with what is left of an explicit deadline. */
   readonly send: (options: Options) => Promise<Result>;
-  /** Whether it can be sent again after a refusal, although a proxy may have delivered another copy of it. Default: no. */
-  readonly isRepeatable?: () => boolean;
+  /** Whether it can be sent again after this error, although a proxy may have delivered another copy of it. Default: no. */
+  readonly isRepeatable?: (error: HoldfastError) => boolean;
+  /** See {@link Claim.isChange}. */
+  readonly isChange?: boolean;
 }
 
 /** Sends a request when the window has room for it. */
 export async function controlRequest<Options extends CallOptions, Result>(
   transport: Transport,
   given: Options,
-  { bytes = 0, send, isRepeatable }: ControlledRequest<Options, Result>,
+  { bytes = 0, send, isRepeatable, isChange = false }: ControlledRequest<Options, Result>,
 ): Promise<Result> {
   const control = findFlow(transport)?.control;
   if (control === undefined) return send(given);
@@ -27,6 +38,7 @@ export async function controlRequest<Options extends CallOptions, Result>(
   const { deadlineMs, signal } = given;
   const lane = deadlineMs === undefined ? control.lanes.requests : control.lanes.timed;
   const claim = new Claim(lane).begin(lane, FLOW_REQUEST_BYTES + bytes, clock.monotonicMs(), deadlineMs);
+  claim.isChange = isChange;
   let wait = control.tryAcquire(claim, claim.sinceMs) ? undefined : control.acquire(claim, signal);
   for (let options = given; ;) {
     if (wait !== undefined) {
@@ -41,7 +53,7 @@ export async function controlRequest<Options extends CallOptions, Result>(
     } catch (error) {
       const failure = error instanceof HoldfastError ? error : undefined;
       wait =
-        failure !== undefined && isRepeatable?.() === true
+        failure !== undefined && isRepeatable?.(failure) === true
           ? control.reacquire(claim, failure, signal)
           : undefined;
       if (wait !== undefined) continue;
@@ -56,12 +68,48 @@ export function controlStatements(transport: Transport, statements: StatementRun
   if (findFlow(transport) === undefined) return statements;
   return {
     page: (request) =>
-      controlRequest(transport, request, {
-        bytes: request.parameters.reduce((sum, { length }) => sum + length, request.text.length),
-        send: (left) => statements.page(left),
-        isRepeatable: () => request.transaction !== undefined || classifyStatement(request.text) === 'read',
-      }),
+      request.transaction !== undefined || classifyStatement(request.text) === 'read'
+        ? controlRequest(transport, request, {
+            bytes: countBytes(request),
+            send: (left) => statements.page(left),
+            isRepeatable: isRefusal,
+          })
+        : controlWrite(transport, statements, capture(request)),
   };
+}
+
+/** All attempts have the same idempotency key. An `UPDATE` or `DELETE` that may have begun is repeated after any transient error (ADR 0143). */
+function controlWrite(
+  transport: Transport,
+  statements: StatementRunner,
+  request: StatementRequest,
+): Promise<StatementPage> {
+  const { cursor, permit, text } = request;
+  // The caller of a gateway has retries of its own.
+  const isChange = permit === undefined && isUpdateOrDelete(text);
+  let { repeatedSince } = request;
+  let repetition: Repetition | undefined;
+  let maybeApplied = false;
+  const onRepeatable = (given: Repetition): void => void (repetition = given);
+  return controlRequest(transport, request, {
+    bytes: countBytes(request),
+    isChange,
+    send: (left) => statements.page({ ...left, ...repetition, repeatedSince, onRepeatable }),
+    isRepeatable: (error) => {
+      maybeApplied ||= error.outcome !== 'not_applied';
+      if (!isChange || (!maybeApplied && cursor === undefined)) return isRefusal(error);
+      // A cursor names its keyspace by id, so only the first batch could reach a successor.
+      if (cursor === undefined) repeatedSince ??= passedByAllRanges(repetition?.repeatedSince ?? 0);
+      return error.retryable && error.outcome !== 'applied' && (!maybeApplied || repetition !== undefined);
+    },
+  }).catch((error: unknown) => {
+    if (!(error instanceof HoldfastError)) throw error;
+    throw finalError({ isWrite: true, idempotent: false, maybeApplied }, error, false);
+  });
+}
+
+function countBytes({ text, parameters }: StatementRequest): number {
+  return parameters.reduce((sum, { length }) => sum + length, text.length);
 }
 
 /**

@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { decodeUtf8, EMPTY_BYTES, Prng } from '@holdfast/io';
+import type { StatementRequest } from '@holdfast/query';
 import type { Operation, OpResult, OpSink, Ticket, Transport } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
@@ -214,6 +215,50 @@ describe('a refused call', () => {
   });
 });
 
+describe('a rate limit', () => {
+  const limited = (retryAfterMs: number): HoldfastError =>
+    new HoldfastError('HF_QUOTA_EXCEEDED', { retryAfterMs });
+  const limitUntil = (untilMs: number): void => {
+    transport.fate = () => (clock.monotonicMs() < untilMs ? limited(untilMs - clock.monotonicMs()) : 1);
+  };
+
+  it('delays a burst and a bulk call for longer than their deadline, and fails neither', async () => {
+    limitUntil(50_000);
+    const [ends, results] = await finish(Promise.all([burst(600), keys.setMany(entries(600))]));
+    expect([new Set(ends), results.length]).toEqual([new Set(['ok']), 600]);
+  });
+
+  it('fails a call at once if the wait would outlast its explicit deadline or its idempotency key', async () => {
+    limitUntil(50_000);
+    expect(await clock.settle(burst(1, { deadlineMs: 40_000 }), 2)).toEqual([
+      'HF_QUOTA_EXCEEDED not_applied',
+    ]);
+    limitUntil(300_000);
+    expect(await clock.settle(burst(1), 2)).toEqual(['HF_QUOTA_EXCEEDED not_applied']);
+  });
+
+  it('does not hold a backlog for ever', async () => {
+    transport.fate = () => limited(20_000);
+    expect(await finish(burst(600))).not.toContain('ok');
+  });
+
+  it.each([
+    ['UPDATE t SET n = 1 WHERE TRUE', 250_000],
+    ["INSERT INTO t (_key, n) VALUES ('a', 1)", 50_000],
+  ])('delays %s, which keeps its idempotency key', async (text, retryAfterMs) => {
+    const given: unknown[] = [];
+    const idempotencyKey = Uint8Array.of(1);
+    const page = (request: StatementRequest): Promise<unknown> => {
+      request.onRepeatable?.({ idempotencyKey });
+      const isFirst = given.push(request.idempotencyKey) === 1;
+      return isFirst ? Promise.reject(limited(retryAfterMs)) : Promise.resolve({ rows: [] });
+    };
+    open({ statements: { page } });
+    await clock.settle(db.statements.page({ text, parameters: [] }), retryAfterMs + 1000);
+    expect(given).toEqual([undefined, idempotencyKey]);
+  });
+});
+
 describe('a bulk call', () => {
   it('reads an iterator only as far as it can send, and closes it when the queue stands still', async () => {
     let [read, isClosed] = [0, false];
@@ -264,6 +309,29 @@ describe('a bulk call', () => {
     const written = transport.sent.length;
     expect(error.results.map(describeEnd)).toEqual(
       times(600, (i) => (i < written ? 'ok' : 'HF_CANCELLED not_applied')),
+    );
+  });
+
+  it.each([
+    ['its deadline', 'HF_DEADLINE_EXCEEDED'],
+    ['an abort', 'HF_CANCELLED'],
+    ['close()', 'HF_CANCELLED'],
+  ])('ends at %s while its input stalls, and reports what it has written', async (how, code) => {
+    transport.fate = () => 1;
+    async function* stalling(): AsyncGenerator<[string, number]> {
+      yield* entries(600);
+      await new Promise(() => undefined);
+    }
+    const controller = new AbortController();
+    const call = keys.setMany(stalling(), { deadlineMs: 60_000, signal: controller.signal });
+    // The virtual clock does not wait for the promises of so many entries.
+    for (let i = 0; i < 590; i++) await clock.run(100);
+    if (how === 'an abort') controller.abort();
+    if (how === 'close()') void db.close();
+    const { results } = (await clock.failure(call, 1001)) as BatchError;
+    expect(transport.sent.length).toBeGreaterThan(0);
+    expect(results.map(describeEnd)).toEqual(
+      times(600, (i) => (i < transport.sent.length ? 'ok' : `${code} not_applied`)),
     );
   });
 

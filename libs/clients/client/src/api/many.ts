@@ -39,7 +39,7 @@ export async function executeMany<Entry, T extends object | undefined>(
     map,
     signal,
   );
-  const reader = new BulkReader(input, toOperation, costOf);
+  const reader = new BulkReader(input, toOperation, costOf, { transport, deadlineMs, signal });
   const lane = control?.lanes.bulk;
   const claim = lane && new Claim(lane).begin(lane, 0, clock.monotonicMs(), deadlineMs);
   const endsAtMs = clock.monotonicMs() + (deadlineMs ?? Number.POSITIVE_INFINITY);

@@ -68,12 +68,14 @@ export function isAnswer({ code, retryable }: HoldfastError): boolean {
   return retryable ? code === 'HF_CONFLICT' : code !== 'HF_CANCELLED';
 }
 
-/** Whether the call has had no effect, and has only come too early. Unlike a rate limit, a full quota has no `retryAfterMs`. */
-export function isRefusal({ code, outcome, retryAfterMs = 0 }: HoldfastError): boolean {
-  return (
-    outcome === 'not_applied' &&
-    (code === 'HF_OVERLOADED' || (code === 'HF_QUOTA_EXCEEDED' && retryAfterMs > 0))
-  );
+/** Whether the call has had no effect, and has only come too early. */
+export function isRefusal(error: HoldfastError): boolean {
+  return error.outcome === 'not_applied' && (error.code === 'HF_OVERLOADED' || isRateLimit(error));
+}
+
+/** Unlike a rate limit, a full quota has no `retryAfterMs`. */
+export function isRateLimit({ code, retryAfterMs = 0 }: HoldfastError): boolean {
+  return code === 'HF_QUOTA_EXCEEDED' && retryAfterMs > 0;
 }
 
 /** The same error with another outcome. */

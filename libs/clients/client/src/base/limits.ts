@@ -24,8 +24,10 @@ export const FLOW_IDLE_MS = 1000;
 export const FLOW_CHECK_MS = 100;
 /** Pause of a refused call in addition to `Retry-After`; half of it is jitter. */
 export const FLOW_PAUSE_MS = { base: 100, cap: 1000 } as const;
-/** A refused call returns to the queue for at most so many default deadlines and milliseconds after it was first sent. */
-export const FLOW_RESEND_MAX = { deadlines: 6, ms: 60_000 } as const;
+/** A call returns to the queue for at most so many default deadlines after its first send, or after a wait for a rate limit. */
+export const FLOW_RESEND_DEADLINES_MAX = 6;
+/** No call returns later than this after its first send. Its idempotency key lasts for five minutes, and that of a change for a day. */
+export const FLOW_RESEND_MS_MAX = { call: 180_000, change: 3_600_000 } as const;
 
 /** Most unsettled operations that bypass the flow control. Further ones are rejected with `HF_OVERLOADED`, outcome `not_applied`. */
 export const PENDING_OPS_MAX = 262_144;
@@ -91,10 +93,10 @@ export const BRIEF_CALL_MS_MAX = 120_000;
 
 /** Delay between attempts for one operation (full jitter). */
 export const RETRY_MS = { base: 10, cap: 500 } as const;
+/** An attempt after `Retry-After` needs as much time before its deadline as that has asked for, but no more than this. */
+export const REFUSED_ATTEMPT_MS = 1000;
 /** Most attempts for one operation, without redirects, rejections by a node that is overloaded, and those of a write with an unknown outcome that no gateway answers. */
 export const ATTEMPTS_MAX = 10;
-/** Default deadlines for which a request of an `UPDATE` or `DELETE` is repeated, counted from its last completed batch. */
-export const STALLED_DEADLINES_MAX = 6;
 /**
  * Most connections that may end during one operation, so that a request that crashes nodes does not reach all of them.
  */

@@ -21,6 +21,7 @@ import type {
   Transport,
 } from '@holdfast/transport';
 import { badRequest, HoldfastError } from '@holdfast/wire';
+import { isRefusal } from '../../base/error-classification.ts';
 import { findFlow } from '../../base/flow/flow-controlled-transport.ts';
 import { FLOW_OPERATION_BYTES } from '../../base/limits.ts';
 import { QUEUE } from '../arguments/generated/signatures.ts';
@@ -112,7 +113,11 @@ export class Queue<T> {
     const { deadlineMs, signal, idempotencyKey, ...settings } = options;
     const { clock } = this.#session;
     const beganMs = clock.monotonicMs();
-    const reader = new BulkReader(bodies, (body) => toJsonText(this.#codec, body), countBytes);
+    const reader = new BulkReader(bodies, (body) => toJsonText(this.#codec, body), countBytes, {
+      transport: this.#transport,
+      deadlineMs,
+      signal,
+    });
     const results: Enqueued[] = [];
     let texts: readonly string[] = [];
     try {
@@ -298,7 +303,7 @@ export class Queue<T> {
       {
         bytes: texts.reduce((sum, text) => sum + FLOW_OPERATION_BYTES + text.length, 0),
         send: (left) => this.#session.coordination.enqueue(this.#named, messages, left),
-        isRepeatable: () => true,
+        isRepeatable: isRefusal,
       },
     );
   }

@@ -1,14 +1,15 @@
 import { type Cancel, type Clock, equalJitterMs, type Random } from '@holdfast/io';
 import type { AbortSignalLike } from '@holdfast/transport';
 import { DEADLINE_MS_MAX, HoldfastError } from '@holdfast/wire';
-import { cancelledError, closedError, isAnswer, isRefusal } from '../error-classification.ts';
+import { cancelledError, closedError, isAnswer, isRateLimit, isRefusal } from '../error-classification.ts';
 import {
   FLOW_CHECK_MS,
   FLOW_DEADLINE_SHARE,
   FLOW_IDLE_MS,
   FLOW_LANE_RESERVE_BYTES,
   FLOW_PAUSE_MS,
-  FLOW_RESEND_MAX,
+  FLOW_RESEND_DEADLINES_MAX,
+  FLOW_RESEND_MS_MAX,
 } from '../limits.ts';
 import { CongestionWindow } from './congestion-window.ts';
 import { type Claim, Lane, type Waiter } from './lane.ts';
@@ -37,9 +38,12 @@ export class FlowControl {
   readonly #deadlineMs: number;
   readonly #window: CongestionWindow;
   readonly #paused = new Set<Waiter>();
+  readonly #closeListeners = new Set<() => void>();
   #usedBytes = 0;
   #waitingCount = 0;
   #answeredAtMs = Number.NEGATIVE_INFINITY;
+  /** The end of the latest wait that a rate limit has asked for. Until then, the queue does not count as standing still. */
+  #limitedUntilMs = Number.NEGATIVE_INFINITY;
   #probedAtMs = Number.NEGATIVE_INFINITY;
   /** Set while calls wait. */
   #cancelCheck: Cancel | undefined;
@@ -59,6 +63,16 @@ export class FlowControl {
 
   get waitingCount(): number {
     return this.#waitingCount;
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
+  }
+
+  /** For a call that waits for something other than room. */
+  onClose(listener: () => void): Cancel {
+    this.#closeListeners.add(listener);
+    return () => void this.#closeListeners.delete(listener);
   }
 
   /** Takes room if the call need not wait. */
@@ -104,19 +118,23 @@ export class FlowControl {
   }
 
   /**
-   * In place of {@link complete}: waits until a refused call may be sent again.
-   * @returns undefined if the error is final, and the call still has its room
+   * In place of {@link complete}: waits until a call may be sent again. The caller decides whether its error allows that.
+   * @returns undefined if there is no time for it, and the call still has its room
    */
   reacquire(claim: Claim, error: HoldfastError, signal?: AbortSignalLike): Promise<void> | undefined {
-    if (!isRefusal(error) || this.#isClosed || signal?.aborted === true) return undefined;
+    if (this.#isClosed || signal?.aborted === true) return undefined;
     const nowMs = this.#clock.monotonicMs();
     const untilMs =
       nowMs + (error.retryAfterMs ?? 0) + equalJitterMs(FLOW_PAUSE_MS, claim.refusals, this.#random);
-    // The answers to other calls must not keep this one alive for ever, or beyond the lifetime of its idempotency key.
-    const resendMsMax = Math.min(FLOW_RESEND_MAX.deadlines * this.#deadlineMs, FLOW_RESEND_MAX.ms);
-    if (untilMs >= Math.min(this.#expiresAtMs(claim), claim.firstSentAtMs + resendMsMax)) return undefined;
+    if (untilMs >= Math.min(claim.endsAtMs, claim.firstSentAtMs + getResendMsMax(claim))) return undefined;
+    if (isRateLimit(error)) this.#limitedUntilMs = Math.max(this.#limitedUntilMs, untilMs);
+    // The answers to other calls must not keep this one alive for ever.
+    const givesUpAtMs =
+      Math.max(claim.firstSentAtMs, this.#limitedUntilMs) + FLOW_RESEND_DEADLINES_MAX * this.#deadlineMs;
+    if (!Number.isFinite(claim.endsAtMs) && untilMs >= Math.min(givesUpAtMs, this.#expiresAtMs(claim)))
+      return undefined;
     claim.refusals++;
-    this.#window.refused(claim.sentAtMs, nowMs);
+    if (isRefusal(error)) this.#window.refused(claim.sentAtMs, nowMs);
     return this.#wait(claim, signal, error, untilMs);
   }
 
@@ -133,6 +151,7 @@ export class FlowControl {
     for (const lane of this.#allLanes)
       while (lane.first !== undefined) this.withdraw(lane.first.claim, closedError());
     for (const { claim } of this.#paused) this.withdraw(claim, closedError());
+    for (const listener of this.#closeListeners) listener();
   }
 
   #hasRoom(lane: Lane): boolean {
@@ -145,8 +164,12 @@ export class FlowControl {
   }
 
   /** When a waiting call fails, unless an answer moves the queue first. */
-  #expiresAtMs({ endsAtMs, sinceMs }: Claim): number {
-    return Number.isFinite(endsAtMs) ? endsAtMs : Math.max(sinceMs, this.#answeredAtMs) + this.#deadlineMs;
+  #expiresAtMs(claim: Claim): number {
+    if (Number.isFinite(claim.endsAtMs)) return claim.endsAtMs;
+    const movedAtMs = Math.max(claim.sinceMs, this.#answeredAtMs);
+    const limitedUntilMs = Math.min(this.#limitedUntilMs, movedAtMs + getResendMsMax(claim));
+    const deadlines = claim.isChange ? FLOW_RESEND_DEADLINES_MAX : 1;
+    return Math.max(movedAtMs, limitedUntilMs) + deadlines * this.#deadlineMs;
   }
 
   #wait(
@@ -249,4 +272,8 @@ export class FlowControl {
     }
     this.#probedAtMs = nowMs;
   }
+}
+
+function getResendMsMax({ isChange }: Claim): number {
+  return isChange ? FLOW_RESEND_MS_MAX.change : FLOW_RESEND_MS_MAX.call;
 }

@@ -10,7 +10,7 @@ import {
   type Transport,
 } from '@holdfast/transport';
 import { HoldfastError, isWrite, OpKind } from '@holdfast/wire';
-import { cancelledError } from '../error-classification.ts';
+import { cancelledError, isRefusal } from '../error-classification.ts';
 import { FLOW_OPERATION_BYTES, POOLED_OPS_MAX, transactionBytes } from '../limits.ts';
 import { IdempotentWrites } from '../retry/idempotent-writes.ts';
 import { FlowControl } from './flow-control.ts';
@@ -179,7 +179,7 @@ class ControlledOp extends Claim implements OpSink, Ticket {
 
   failed(error: HoldfastError): void {
     if (this.sink === undefined) return;
-    const wait = this.#control.reacquire(this, error);
+    const wait = isRefusal(error) ? this.#control.reacquire(this, error) : undefined;
     if (wait !== undefined) return this.sendAfter(wait);
     this.#control.complete(this, error);
     this.#fail(error);

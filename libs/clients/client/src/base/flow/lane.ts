@@ -30,6 +30,8 @@ export class Claim {
   /** At least half of the window was in use when it was sent. */
   isLimited = false;
   refusals = 0;
+  /** It is a request of an `UPDATE` or `DELETE`, which waits longer than other calls so that it does not stay half applied. */
+  isChange = false;
   waiter: Waiter | undefined = undefined;
 
   constructor(lane: Lane) {

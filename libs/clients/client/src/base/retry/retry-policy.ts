@@ -1,4 +1,5 @@
 import { ERRORS, type ErrorCode, type Outcome } from '@holdfast/wire';
+import { REFUSED_ATTEMPT_MS } from '../limits.ts';
 
 /** The state after a failed attempt. */
 export interface RetryInput {
@@ -48,6 +49,7 @@ export function chooseRetry(input: RetryInput): RetryChoice {
   // An overload ends by itself, and the operation has not begun: only the deadline and the retry budget count.
   if (input.attempts >= input.attemptsMax && input.code !== 'HF_OVERLOADED') return ATTEMPTS;
   const delayMs = input.retryAfterMs > 0 ? input.retryAfterMs + input.backoffMs : input.backoffMs;
-  if (delayMs >= input.remainingMs) return DEADLINE;
+  // An attempt that the deadline cuts short would turn a refusal, after which a call can wait for its turn, into an unknown outcome.
+  if (delayMs + Math.min(input.retryAfterMs, REFUSED_ATTEMPT_MS) >= input.remainingMs) return DEADLINE;
   return { kind: 'retry', delayMs };
 }

@@ -104,6 +104,11 @@ const BENCH: Cases = {
     file: 'tools/bench/application/main.ts',
     needsBuild: true,
   },
+  tpcc: {
+    about: 'transactions that are derived from TPC-C, beside a replicated PostgreSQL',
+    file: 'tools/bench/tpcc/main.ts',
+    needsBuild: true,
+  },
   soak: {
     about: 'latency, memory and disk space of an application with constant live data, for 40 minutes',
     file: 'tools/bench/soak.ts',

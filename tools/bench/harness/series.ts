@@ -81,7 +81,11 @@ export class Series {
     const before = this.#readCpuSeconds();
     const startMs = performance.now();
     const latenciesMs = await callRepeatedly(this.#call, callers, seconds);
-    const perSecond = (1000 * latenciesMs.length) / (performance.now() - startMs);
+    // Both understate the rate: the first by the wait for a slow last call, the second by the work on each caller's last call.
+    const perSecond = Math.max(
+      (1000 * latenciesMs.length) / (performance.now() - startMs),
+      (latenciesMs.length - callers) / seconds,
+    );
     const used = Object.entries(this.#readCpuSeconds()).map(
       ([name, total]) => [name, total - before[name]] as const,
     );

@@ -54,6 +54,7 @@ export {
   LEASE_ID,
   literal,
   type OrderItem,
+  type Placeholder,
   type Step,
   UNNEST_VARIABLES,
   UnnestVariable,
@@ -68,6 +69,13 @@ export {
   REPLICATED_INSTRUCTIONS,
 } from './program/instructions.ts';
 export { findExpression, listConjuncts, listOperands, mapOperands } from './program/operands.ts';
+export {
+  fitsPlaceholder,
+  isNullLiteral,
+  type Literal,
+  literalType,
+  placeholderLiteral,
+} from './program/placeholder.ts';
 export { fromProgramJson, PROGRAM_BYTE_STEPS, toProgramJson, unlessInvalid } from './program/program.ts';
 export { ARITHMETIC_OPERATORS, type ArithmeticOperator, createCalculator } from './value/arithmetic.ts';
 export { CostError } from './value/cost-error.ts';
@@ -88,7 +96,7 @@ export { bytesToGroupKey, GroupKeyMap, toGroupKey } from './value/group-key.ts';
 export { LikePattern, PATTERN_CHARS_MAX } from './value/like.ts';
 export { Pacer, type Pacing, TURN_STEPS } from './value/pacer.ts';
 export { callFunction } from './value/scalar-function.ts';
-export { stepsOfScan, TIME_STEPS } from './value/steps.ts';
+export { stepsOfScan, TIME_STEPS, valueSteps } from './value/steps.ts';
 export { toInstant, TRUNCATION_UNITS } from './value/time-functions.ts';
 export {
   countElements,

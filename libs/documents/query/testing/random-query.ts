@@ -150,3 +150,28 @@ export function randomOrder(random: Prng): string {
   });
   return ` ORDER BY ${items.join(', ')}`;
 }
+
+/** The same statement with parameters in place of some of its strings and numbers, and their JSON. */
+export function withParameters(random: Prng, text: string): { text: string; parameters: string[] } {
+  const parameters: string[] = [];
+  const replaced = text.replaceAll(/'([^']*)'|(?<![\w.[$-])-?\d+(?:\.\d+)?/g, (written, string?: string) => {
+    if (randomChance(random, 0.2)) return written;
+    return `$${parameters.push(string === undefined ? written : JSON.stringify(string))}`;
+  });
+  return { text: replaced, parameters };
+}
+
+const STRINGS = ['', 'a', 'b', 'a%', 'k1', 'k2', 'k17', '\ud800', '2026-12-18', '1 day', 'z'.repeat(600)].map(
+  (string) => JSON.stringify(string),
+);
+const NUMBERS = ['0', '1', '2', '10', '-1', '1.5', '1.50', '1e2', '501', '1e400', '9'.repeat(30)];
+const OTHERS = ['null', 'true', 'false', '[]', '[1, "a"]', '["k1", "k2"]', '{"x": 1}'];
+
+/** Other parameters for the same statement. Most of them keep their types. */
+export function varyParameters(random: Prng, parameters: readonly string[]): string[] {
+  return parameters.map((json) => {
+    if (randomChance(random, 0.6)) return json;
+    if (randomChance(random, 0.1)) return randomPick(random, [...STRINGS, ...NUMBERS, ...OTHERS]);
+    return randomPick(random, json.startsWith('"') ? STRINGS : NUMBERS);
+  });
+}

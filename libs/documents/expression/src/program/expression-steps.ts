@@ -22,6 +22,11 @@ function isCompared({ kind }: Expression, operand: number): boolean {
   return kind === 'comparison' || kind === 'in' || (kind === 'element' && operand === 0);
 }
 
+function measureConstant(expression: Expression, measure: typeof valueSteps): number {
+  if (expression.kind !== 'literal') return 0;
+  return expression.placeholder?.stepsMax ?? measure(expression.value);
+}
+
 /**
  * The steps to plan and compile expressions. BETWEEN, IN and the names of columns repeat an expression, so nesting them makes
  * a short text stand for exponentially many operators. Every repetition is charged.
@@ -31,12 +36,10 @@ function isCompared({ kind }: Expression, operand: number): boolean {
 export function stepsOfExpressions(expressions: readonly (Expression | undefined)[]): number {
   const budget = new WorkBudget('planning the statement');
   const visit = (expression: Expression, times: number, stepsOfConstant = stepsOfScan): void => {
-    budget.charge(
-      times * (EXPRESSION_STEPS + (expression.kind === 'literal' ? stepsOfConstant(expression.value) : 0)),
-    );
+    budget.charge(times * (EXPRESSION_STEPS + measureConstant(expression, stepsOfConstant)));
     if (expression.kind === 'member') budget.charge(times * EXPRESSION_STEPS * expression.steps.length);
-    if (expression.kind === 'like' && expression.pattern.kind === 'literal')
-      budget.charge(times * PATTERN_CHAR_STEPS * stepsOfScan(expression.pattern.value));
+    if (expression.kind === 'like')
+      budget.charge(times * PATTERN_CHAR_STEPS * measureConstant(expression.pattern, stepsOfScan));
     const repeats = expression.kind === 'in' && !isLookedUp(expression.items) ? expression.items.length : 1;
     for (const [i, operand] of listOperands(expression).entries())
       visit(operand, i === 0 ? times * repeats : times, isCompared(expression, i) ? valueSteps : stepsOfScan);

@@ -1,6 +1,6 @@
 import type { Collation, JsonPath } from '@holdfast/index';
 import type { ArithmeticOperator } from '../value/arithmetic.ts';
-import type { Value } from '../value/value.ts';
+import type { TypeName, Value } from '../value/value.ts';
 
 /** The columns of a row besides its document. A member of the document with the same name is `_value._key`. */
 export const COLUMNS = ['_key', '_revision', '_content_type', '_expires_at'] as const;
@@ -41,8 +41,17 @@ export type Expression = Operation & {
   readonly type?: ExpressionType | undefined;
 };
 
+/** What all calls of a prepared statement have in common for one literal: see `placeholderLiteral`. */
+export interface Placeholder {
+  /** Among the values of a call. Undefined while the statement is being prepared. */
+  readonly position?: number;
+  readonly typeName: TypeName;
+  /** The limit for the `valueSteps` of its values. */
+  readonly stepsMax: number;
+}
+
 type Operation =
-  | { readonly kind: 'literal'; readonly value: Value }
+  | { readonly kind: 'literal'; readonly value: Value; readonly placeholder?: Placeholder }
   /** The time of the log entry that is being applied, in milliseconds since 1970. */
   | { readonly kind: 'now' }
   /** In a join, `table` is the position in FROM of the keyspace that a column or a field names. */
@@ -142,7 +151,11 @@ export interface Assignment<E = Expression> {
   readonly value: E;
 }
 
-export function literal(at: number, value: Value, type?: ExpressionType): Expression {
+export function literal(
+  at: number,
+  value: Value,
+  type?: ExpressionType,
+): Expression & { readonly kind: 'literal' } {
   return type === undefined ? { kind: 'literal', at, value } : { kind: 'literal', at, value, type };
 }
 

@@ -3,12 +3,15 @@ import {
   type ExpressionType,
   isNumeric,
   JsonText,
+  type Literal,
   literal,
+  literalType,
   type Step,
   type Value,
 } from '@holdfast/expression';
 import type { Subquery, Syntax } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
+import { type CallInputs, deriveConstant, testConstants } from '../prepare/binding-trace.ts';
 import type { Bindings } from './bindings.ts';
 import { ExpressionBuilder, isConstant, type SubqueryResult } from './expression-builder.ts';
 import { FieldBinder } from './field-binder.ts';
@@ -33,7 +36,11 @@ export class ExpressionBinder {
   bindSubquery: ((subquery: Subquery) => ExpressionType | undefined) | undefined;
   /** In HAVING and ORDER BY of groups and joins: the columns of the result, by their names. The planner substitutes them. */
   resultColumns: ReadonlyMap<Step, Expression> | undefined;
-  readonly #bindings: Bindings;
+  /** The only way to the parameters and the time, so that a trace sees every use of them. */
+  readonly #input: (at: number, read: (inputs: CallInputs) => Value) => Literal;
+  readonly #parameterCount: number;
+  readonly #hasTime: boolean;
+  readonly #results: Bindings['results'];
   /** The names of columns, and `CASE x WHEN`, refer to one expression several times. */
   readonly #bound = new Map<Syntax, Expression>();
   #insertedChars = 0;
@@ -43,7 +50,10 @@ export class ExpressionBinder {
     this.fail = (at, reason) => {
       throw new QueryError(text, at, reason);
     };
-    this.#bindings = bindings;
+    this.#input = (at, read) => bindings.trace?.input(at, read) ?? literal(at, read(bindings));
+    this.#parameterCount = bindings.parameters.length;
+    this.#hasTime = bindings.nowMs !== undefined;
+    this.#results = bindings.results;
     this.build = new ExpressionBuilder(this.fail, bindings.types !== undefined);
     this.fields = new FieldBinder(bindings.types, this.fail, keyspace);
   }
@@ -136,29 +146,33 @@ export class ExpressionBinder {
   }
 
   #parameter({ at, number }: Of<'parameter'>): Expression {
-    const { parameters } = this.#bindings;
-    if (number > parameters.length)
-      this.fail(at, `there is no parameter $${number}: parameters given: ${parameters.length}`);
-    const { value } = parameters[number - 1];
-    this.#insertedChars +=
-      typeof value === 'string' ? value.length : value instanceof JsonText ? value.text.length : 0;
+    if (number > this.#parameterCount)
+      this.fail(at, `there is no parameter $${number}: parameters given: ${this.#parameterCount}`);
+    const parameter = this.#input(at, ({ parameters }) => parameters[number - 1].value);
+    this.#insertedChars += parameter.placeholder?.stepsMax ?? countChars(parameter.value);
     if (this.#insertedChars > INSERTED_CHARS_MAX)
       this.fail(
         at,
         `parameters have more than ${INSERTED_CHARS_MAX} characters where they stand: use $${number} less often`,
       );
-    return literal(at, value);
+    return parameter;
   }
 
   #spelled({ operand, tokens }: Of<'spelled'>): Expression {
     const expression = this.bind(operand);
-    if (expression.kind !== 'literal' || !isNumeric(expression.value)) return expression;
-    const spelling = tokens
-      .map(({ kind, text }) =>
-        kind === 'parameter' ? this.#bindings.parameters[Number(text) - 1].text.trim() : text,
-      )
-      .join('');
-    return JSON_NUMBER.test(spelling) ? literal(expression.at, new JsonText(spelling)) : expression;
+    if (expression.kind !== 'literal' || literalType(expression) !== 'number') return expression;
+    if (!testConstants([expression], ([value]) => isNumeric(value))) return expression;
+    const { at } = expression;
+    const texts = tokens.map(({ kind, text }) =>
+      kind === 'parameter'
+        ? this.#input(at, ({ parameters }) => parameters[Number(text) - 1].text.trim())
+        : literal(at, text),
+    );
+    const spelled = deriveConstant(at, texts, (parts) => {
+      const spelling = (parts as readonly string[]).join('');
+      return JSON_NUMBER.test(spelling) ? new JsonText(spelling) : null;
+    });
+    return literalType(spelled) === 'null' ? expression : spelled;
   }
 
   #path(syntax: Of<'path'>): Expression {
@@ -228,8 +242,7 @@ export class ExpressionBinder {
     const operands = written.map(this.bind);
     if (name === 'NOW' || name === 'NOW_MS') {
       if (operands.length > 0) this.fail(at, `${name} takes no value`);
-      const { nowMs } = this.#bindings;
-      const ms: Expression = nowMs === undefined ? { kind: 'now', at } : literal(at, nowMs);
+      const ms: Expression = this.#hasTime ? this.#input(at, ({ nowMs }) => nowMs) : { kind: 'now', at };
       return name === 'NOW' ? build.call('TIME', at, [ms]) : ms;
     }
     if (name !== 'NULLIF')
@@ -262,8 +275,12 @@ export class ExpressionBinder {
   #subquery(subquery: Subquery): SubqueryResult {
     const type = this.bindSubquery?.(subquery);
     return {
-      values: this.#bindings.results?.get(subquery),
+      values: this.#results?.get(subquery),
       type: subquery.use === 'exists' ? undefined : type,
     };
   }
+}
+
+function countChars(value: Value): number {
+  return typeof value === 'string' ? value.length : value instanceof JsonText ? value.text.length : 0;
 }

@@ -13,22 +13,24 @@ import {
   FUNCTIONS,
   isArray,
   isNull,
+  isNullLiteral,
   JsonText,
   KEY_BYTES,
   LEASE_ID,
   listElements,
   literal,
+  literalType,
   PATTERN_CHARS_MAX,
   stepsOfScan,
   TIME_STEPS,
   toInstant,
   type TypeName,
-  typeName,
   withoutTimeCast,
   WorkBudget,
 } from '@holdfast/expression';
 import { isTextFunction } from '@holdfast/index';
 import type { WrittenType } from '../language/ast.ts';
+import { deriveConstant, testConstants } from '../prepare/binding-trace.ts';
 import {
   computedNull,
   type Fail,
@@ -117,7 +119,11 @@ export class ExpressionBuilder {
 
   /** Only booleans are conditions: `WHERE 1` and `WHERE 'x'` are rejected. */
   truth(expression: Expression): Expression {
-    if (expression.kind === 'literal' && !isNull(expression.value) && typeof expression.value !== 'boolean') {
+    if (
+      expression.kind === 'literal' &&
+      !isNullLiteral(expression) &&
+      literalType(expression) !== 'boolean'
+    ) {
       this.#fail(expression.at, 'expected a condition, or TRUE or FALSE');
     }
     return expression;
@@ -135,12 +141,13 @@ export class ExpressionBuilder {
   }
 
   not(at: number, operand: Expression): Expression {
-    if (operand.kind === 'literal' && typeof operand.value === 'boolean') return literal(at, !operand.value);
+    if (operand.kind === 'literal' && literalType(operand) === 'boolean')
+      return literal(at, operand.value !== true);
     return { kind: 'not', at, operand: this.truth(operand) };
   }
 
   isNull(at: number, operand: Expression, missing: boolean): Expression {
-    if (operand.kind === 'literal') return literal(at, operand.value === null && !missing);
+    if (operand.kind === 'literal') return literal(at, literalType(operand) === 'null' && !missing);
     return { kind: 'isNull', at, operand, missing };
   }
 
@@ -314,15 +321,19 @@ export class ExpressionBuilder {
 
   /** @param word the keyword that takes the array */
   array(word: string, array: Expression): Expression {
-    if (array.kind !== 'literal' || isArray(array.value)) return array;
+    const type = literalType(array);
+    if (type === undefined || type === 'array') return array;
     const list = word === 'IN' ? ' or a list in parentheses' : '';
-    return this.#refuse(array, `${word} takes an array${list}, and this is of type ${typeName(array.value)}`);
+    return this.#refuse(array, `${word} takes an array${list}, and this is of type ${type}`);
   }
 
   like(at: number, operand: Expression, pattern: Expression, escape: string): Expression {
-    if (pattern.kind === 'literal' && typeof pattern.value !== 'string') {
+    if (pattern.kind === 'literal' && literalType(pattern) !== 'string') {
       this.#refuse(pattern, 'LIKE takes a string: % stands for any text, _ for one character');
-    } else if (pattern.kind === 'literal' && (pattern.value as string).length > PATTERN_CHARS_MAX) {
+    } else if (
+      pattern.kind === 'literal' &&
+      testConstants([pattern], ([text]) => (text as string).length > PATTERN_CHARS_MAX)
+    ) {
       this.#fail(pattern.at, `a pattern of LIKE has at most ${PATTERN_CHARS_MAX} characters`);
     } else if (operand.kind === 'column' && pattern.kind === 'literal') {
       this.#checkColumnType(operand, 'string', pattern.at);
@@ -342,8 +353,12 @@ export class ExpressionBuilder {
       this.#fail(operand.at, `${operator} takes a ${type}, and this is a ${found}${hint}`);
     }
     if (left.kind === 'literal' && right.kind === 'literal') {
-      const value = createCalculator(operator)(left.value, right.value, this.#budget);
-      if (value !== null) return literal(left.at, value, meaning);
+      const calculate = createCalculator(operator);
+      const result = deriveConstant(left.at, [left, right], ([a, b], budget) => calculate(a, b, budget), {
+        type: meaning,
+        budget: this.#budget,
+      });
+      if (literalType(result) !== 'null') return result;
     }
     return withType({ kind: 'arithmetic', at, operator, left, right }, meaning);
   }
@@ -354,10 +369,18 @@ export class ExpressionBuilder {
     const call = { kind: 'call', at, name, operands } as const;
     const problem = findCallProblem(call, this.#budget);
     if (problem !== undefined) this.#fail(problem.at, problem.reason);
-    const constants = operands.flatMap((operand) => (operand.kind === 'literal' ? [operand.value] : []));
-    const value =
-      constants.length === operands.length ? callFunction(FUNCTIONS[name], constants, this.#budget) : null;
-    return withType(isNull(value) ? call : literal(at, value), findResultType(name, operands));
+    const type = findResultType(name, operands);
+    if (!operands.every((operand) => operand.kind === 'literal')) return withType(call, type);
+    const result = deriveConstant(
+      at,
+      operands,
+      (values, budget) => callFunction(FUNCTIONS[name], values, budget),
+      {
+        type,
+        budget: this.#budget,
+      },
+    );
+    return isNullLiteral(result) ? withType(call, type) : result;
   }
 
   #canList(array: JsonText): boolean {
@@ -376,10 +399,11 @@ export class ExpressionBuilder {
 
   /** Checks one side of a comparison. @param type of the comparison */
   #compared(side: Expression, other: Expression, type: ExpressionType | undefined): Expression {
-    if (side.kind !== 'literal') return this.#types.coerce(side, type);
+    const found = literalType(side);
+    if (found === undefined) return this.#types.coerce(side, type);
     // In SQL, a comparison with NULL is never true, and NULL in the list of NOT IN excludes every row.
-    if (isNull(side.value)) return this.#refuse(side, NULL_COMPARED);
-    this.#checkColumnType(other, typeName(side.value), side.at);
+    if (isNullLiteral(side)) return this.#refuse(side, NULL_COMPARED);
+    this.#checkColumnType(other, found, side.at);
     return this.#types.coerce(side, type);
   }
 
@@ -391,9 +415,5 @@ export class ExpressionBuilder {
 }
 
 export function isConstant(expression: Expression, value: boolean): boolean {
-  return expression.kind === 'literal' && expression.value === value;
-}
-
-function literalType(expression: Expression): TypeName | undefined {
-  return expression.kind === 'literal' ? typeName(expression.value) : undefined;
+  return expression.kind === 'literal' && literalType(expression) === 'boolean' && expression.value === value;
 }

@@ -4,6 +4,7 @@ import {
   type ExpressionType,
   isArray,
   isNull,
+  isNullLiteral,
   isNumeric,
   JsonText,
   listElements,
@@ -16,6 +17,7 @@ import {
   withoutTimeCast,
   type WorkBudget,
 } from '@holdfast/expression';
+import { deriveConstant, retypeConstant, testConstants } from '../prepare/binding-trace.ts';
 import { INTERVAL_RULE, parseInterval } from './interval.ts';
 
 // Times and intervals (ADR 0141). A type comes from the schema, a cast or a function. A constant takes the type of what it is
@@ -75,7 +77,10 @@ export function findArrayType(element: ExpressionType | undefined): ExpressionTy
 
 /** An expression without a type has no such member, so that equal expressions have the same JSON. */
 export function withType(expression: Expression, type: ExpressionType | undefined): Expression {
-  return type === undefined ? expression : { ...expression, type };
+  if (type === undefined) return expression;
+  return expression.kind === 'literal'
+    ? retypeConstant(expression.at, expression, type)
+    : { ...expression, type };
 }
 
 /** `x::timestamptz` of an expression that is no constant. */
@@ -115,7 +120,7 @@ export class TypeRules {
   }
 
   coerce(expression: Expression, type: ExpressionType | undefined): Expression {
-    if (expression.kind === 'literal' && isNull(expression.value)) return expression;
+    if (isNullLiteral(expression)) return expression;
     if (type === 'time') return this.#toTime(expression);
     return type === 'interval' ? this.#toInterval(expression) : expression;
   }
@@ -195,17 +200,22 @@ export class TypeRules {
         at,
         'a time is compared with a number or an interval: TIME(milliseconds) and TIME_MS(time) convert between them',
       );
-    if (expression.kind !== 'literal' || isNull(expression.value)) return expression;
+    if (expression.kind !== 'literal' || isNullLiteral(expression)) return expression;
     this.#budget.charge(TIME_STEPS);
-    if (toInstant(expression.value) !== undefined) return literal(at, expression.value, 'time');
+    if (testConstants([expression], ([value]) => toInstant(value) !== undefined))
+      return retypeConstant(at, expression, 'time');
     return this.stored.has(expression) ? computedNull(at, 'time') : this.#fail(at, rule);
   }
 
   #toInterval(expression: Expression): Expression {
     const { at, type } = expression;
     if (type === 'interval') return expression;
-    if (expression.kind === 'literal')
-      return literal(at, parseInterval(expression.value) ?? this.#fail(at, INTERVAL_RULE), 'interval');
+    if (expression.kind === 'literal') {
+      const interval = deriveConstant(at, [expression], ([value]) => parseInterval(value), {
+        type: 'interval',
+      });
+      return isNullLiteral(interval) ? this.#fail(at, INTERVAL_RULE) : interval;
+    }
     if (!this.#knowsSchemas) return expression;
     return this.#fail(
       at,
@@ -217,7 +227,12 @@ export class TypeRules {
 /** The unary minus. */
 export function negated(at: number, operand: Expression): Expression {
   const type = operand.type === 'interval' ? operand.type : undefined;
-  if (operand.kind === 'literal' && isNumeric(operand.value)) return literal(at, negate(operand.value), type);
+  if (operand.kind === 'literal') {
+    const opposite = deriveConstant(at, [operand], ([value]) => (isNumeric(value) ? negate(value) : null), {
+      type,
+    });
+    if (!isNullLiteral(opposite)) return opposite;
+  }
   return withType({ kind: 'negate', at, operand }, type);
 }
 

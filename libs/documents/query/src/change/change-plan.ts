@@ -29,17 +29,17 @@ const column = (name: '_revision' | '_content_type' | '_expires_at'): SelectItem
 });
 const DOCUMENT: SelectItem = { name: '_value', expression: { kind: 'path', at: 0, path: [] } };
 
-/** @throws QueryError for an aggregate, and for the errors of {@link Insertion} and {@link Returning}; CostError */
+/** Without the `change` of an INSERT. @throws QueryError for an aggregate, and for the errors of {@link Insertion} and {@link Returning}; CostError */
 export function planChange(text: string, statement: ChangeStatement): ChangePlan {
   const { kind, keyspace } = statement;
   const { assignments = [], removals = [] } = kind === 'update' ? statement : {};
-  const insertion = kind === 'insert' ? new Insertion(text, statement) : undefined;
-  const returning = statement.returning && new Returning(text, statement.returning, kind);
+  const insertion = kind === 'insert' ? Insertion.plan(text, statement) : undefined;
+  const returning = statement.returning && Returning.plan(text, statement.returning, kind);
   const {
     where,
     orderBy = [],
     limit,
-  } = kind === 'insert' ? { where: hasKeyAmong(insertion?.keys) } : statement;
+  } = kind === 'insert' ? { where: hasKeyAmong(insertion?.parts.keys) } : statement;
   const values = assignments.map(({ value }, i): SelectItem => ({
     name: `$${i}`,
     expression: value,
@@ -76,13 +76,11 @@ export function planChange(text: string, statement: ChangeStatement): ChangePlan
     removals,
     insertion,
     returning,
-    change:
-      kind === 'insert' ? insertion?.change : { kind, where, orderBy: select.orderBy, assignments, removals },
+    change: kind === 'insert' ? undefined : { kind, where, orderBy: select.orderBy, assignments, removals },
     mustBeAtomic: insertion !== undefined || returning !== undefined || limit !== undefined,
   };
 }
 
-function hasKeyAmong(keys: readonly string[] = []): Expression {
-  const items = keys.map((value): Expression => ({ kind: 'literal', at: 0, value }));
+function hasKeyAmong(items: readonly Expression[] = []): Expression {
   return { kind: 'in', at: 0, operand: { kind: 'column', at: 0, name: '_key' }, items };
 }

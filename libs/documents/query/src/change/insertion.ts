@@ -5,37 +5,49 @@ import {
   type Expression,
   FieldList,
   findExpression,
+  type Literal,
+  literal,
   type Pacing,
   RowUpdater,
   RowView,
   stepsOfExpressions,
   typeName,
   type Update,
+  type Value,
 } from '@holdfast/expression';
 import { utf8 } from '@holdfast/io';
 import { KEY_BYTES_MAX } from '@holdfast/wire';
 import type { InsertStatement } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
+import { retypeConstant, testConstants } from '../prepare/binding-trace.ts';
+import type { Composite } from '../prepare/template.ts';
 import { type FoundRow, toRow } from './row-change.ts';
 
+interface InsertionParts extends Pick<InsertStatement, 'rows' | 'onConflict'> {
+  /** Strings, in the order of VALUES and all different. */
+  readonly keys: readonly Literal[];
+  readonly hasSource: boolean;
+  readonly steps: number;
+}
+
 /** The rows of an INSERT, and what becomes of those whose keys have values. */
-export class Insertion {
-  /** In the order of VALUES, all different. */
-  readonly keys: readonly string[];
+export class Insertion implements Composite<InsertionParts> {
+  readonly parts: InsertionParts;
   readonly onConflict: InsertStatement['onConflict'];
   /** Its rows are the results of a query, which only the coordinator has. */
   readonly hasSource: boolean;
   /** The work of compiling its expressions, in the steps of a `WorkBudget`. */
   readonly steps: number;
   readonly #rows: InsertStatement['rows'];
+  #keys: readonly string[] | undefined;
   #updater: RowUpdater | undefined;
 
   /** @throws QueryError for an invalid or repeated key, an aggregate, or a field in VALUES; CostError */
-  constructor(text: string, { rows, source, onConflict }: InsertStatement) {
+  static plan(text: string, { rows, source, onConflict }: InsertStatement): Insertion {
     const given = rows.flatMap(({ key, assignments }) => [key, ...assignments.map(({ value }) => value)]);
     const { where, assignments = [] } = typeof onConflict === 'object' ? onConflict : {};
     const updated = [...assignments.map(({ value }) => value), ...(where === undefined ? [] : [where])];
-    this.steps = stepsOfExpressions([...given, ...updated]);
+    const steps = stepsOfExpressions([...given, ...updated]);
     const refuse = (expressions: readonly Expression[], kinds: readonly string[], reason: string): void => {
       for (const expression of expressions) {
         const found = findExpression(expression, ({ kind }) => kinds.includes(kind));
@@ -44,10 +56,25 @@ export class Insertion {
     };
     refuse([...given, ...updated], ['aggregate'], 'rows are inserted one by one: no aggregates');
     refuse(given, ['path', 'column'], 'VALUES cannot read fields; a string has single quotes');
-    this.#rows = rows;
-    this.hasSource = source !== undefined;
-    this.keys = evaluateKeys(text, rows, this.hasSource);
-    this.onConflict = onConflict;
+    const hasSource = source !== undefined;
+    return new Insertion({ rows, onConflict, keys: evaluateKeys(text, rows, hasSource), hasSource, steps });
+  }
+
+  private constructor(parts: InsertionParts) {
+    this.parts = parts;
+    this.#rows = parts.rows;
+    this.onConflict = parts.onConflict;
+    this.hasSource = parts.hasSource;
+    this.steps = parts.steps;
+  }
+
+  withParts(parts: InsertionParts): Insertion {
+    return new Insertion(parts);
+  }
+
+  /** In the order of VALUES, all different. */
+  get keys(): readonly string[] {
+    return (this.#keys ??= this.parts.keys.map(({ value }) => value as string));
   }
 
   /** See `ChangePlan.change`. */
@@ -79,27 +106,35 @@ export class Insertion {
   }
 }
 
-function evaluateKeys(text: string, rows: InsertStatement['rows'], hasSource: boolean): readonly string[] {
+function evaluateKeys(text: string, rows: InsertStatement['rows'], hasSource: boolean): readonly Literal[] {
   const fields = new FieldList();
-  const evaluators = rows.map(({ key }) => new Compiler(fields).value(key));
+  const compiled = rows.map(({ key }) => (key.kind === 'literal' ? key : new Compiler(fields).value(key)));
   const view = new RowView(fields);
-  const keys = new Set<string>();
-  for (const [i, evaluate] of evaluators.entries()) {
-    const key = evaluate(view);
-    const { at } = rows[i].key;
-    if (typeof key !== 'string')
-      throw new QueryError(text, at, `a key is a string, and this one has the type ${typeName(key)}`);
+  const keys = compiled.map((key) =>
+    typeof key === 'function' ? literal(0, key(view)) : retypeConstant(0, key, undefined),
+  );
+  if (testConstants(keys, (values) => findKeyProblem(values, hasSource) === undefined)) return keys;
+  const values = keys.map(({ value }) => value);
+  const [position, reason] = findKeyProblem(values, hasSource) as KeyProblem;
+  throw new QueryError(text, rows[position].key.at, reason);
+}
+
+type KeyProblem = readonly [position: number, reason: string];
+
+function findKeyProblem(keys: readonly Value[], hasSource: boolean): KeyProblem | undefined {
+  const earlier = new Set<string>();
+  for (const [i, key] of keys.entries()) {
+    if (typeof key !== 'string') return [i, `a key is a string, and this one has the type ${typeName(key)}`];
     if (key === '' || !key.isWellFormed() || utf8(key).length > KEY_BYTES_MAX)
-      throw new QueryError(text, at, `a key has 1 to ${KEY_BYTES_MAX} bytes of UTF-8`);
-    if (keys.has(key))
-      throw new QueryError(
-        text,
-        at,
+      return [i, `a key has 1 to ${KEY_BYTES_MAX} bytes of UTF-8`];
+    if (earlier.has(key))
+      return [
+        i,
         hasSource
           ? `SELECT returns the key ${JSON.stringify(key.slice(0, 100))} twice`
           : 'VALUES has this key twice',
-      );
-    keys.add(key);
+      ];
+    earlier.add(key);
   }
-  return [...keys];
+  return undefined;
 }

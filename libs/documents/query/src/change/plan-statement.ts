@@ -19,8 +19,18 @@ export function isCompound({ statement, subqueries }: ParsedQuery): boolean {
 
 /** @param text for the positions of errors @throws QueryError, CostError */
 export function planStatement(text: string, statement: Statement): PlannedStatement {
+  return completePlan(planGenerically(text, statement));
+}
+
+/** What the calls of a prepared statement have in common. @throws QueryError, CostError */
+export function planGenerically(text: string, statement: Statement): PlannedStatement {
   const { kind } = statement;
   assert(kind !== 'join', 'a join has a plan for each of its keyspaces');
   if (kind === 'select') return { kind, plan: planSelect(text, statement), assignments: [], removals: [] };
   return { kind, ...planChange(text, statement) };
+}
+
+/** Adds the `change` of an INSERT, which has its keys as texts and so cannot have placeholders for them. */
+export function completePlan(planned: PlannedStatement): PlannedStatement {
+  return planned.insertion === undefined ? planned : { ...planned, change: planned.insertion.change };
 }

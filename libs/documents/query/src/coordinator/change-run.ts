@@ -10,7 +10,7 @@ import {
 import { type OpResult, revisionRefusal, type TransactionRequest } from '@holdfast/transport';
 import { Condition, Consistency, HoldfastError } from '@holdfast/wire';
 import type { PinnedBindings } from '../bind/bindings.ts';
-import { type PlannedStatement, planStatement } from '../change/plan-statement.ts';
+import type { PlannedStatement } from '../change/plan-statement.ts';
 import { readFoundRows } from '../change/row-writes.ts';
 import { type ChangedKeys, findChangedKeys } from '../change/changed-keys.ts';
 import { explainKeyWrite } from '../plan/explain.ts';
@@ -27,7 +27,12 @@ import {
   type RequestScope,
   type SelectOptions,
 } from './keyspace-reader.ts';
-import { bindPinned, type ParsedRequest, type PreparedStatement } from './prepared-statement.ts';
+import {
+  bindPinned,
+  type ParsedRequest,
+  planPrepared,
+  type PreparedStatement,
+} from './prepared-statement.ts';
 import { isLateError, type SelectPage } from './result-page.ts';
 import type { SelectRun } from './select-page.ts';
 import { encodeStatementCursor, type StatementCursor } from './statement-cursor.ts';
@@ -335,10 +340,9 @@ export class ChangeRun {
 
   async #planAt(pinned: PinnedBindings): Promise<void> {
     if (JSON.stringify(pinned) === JSON.stringify(this.#prepared.pinned)) return;
-    const { request, pacing } = this.#scope;
+    const { pacing } = this.#scope;
     this.#prepared = await bindPinned(this.#prepared, pinned, pacing);
-    this.#planned = planStatement(request.text, this.#prepared.statement);
-    pacing.charge(this.#planned.plan.steps);
+    this.#planned = planPrepared(this.#prepared, pacing);
   }
 
   #select(keys: readonly KeyInterval[] | undefined, options: SelectOptions): Pick<SelectRun, 'page'> {

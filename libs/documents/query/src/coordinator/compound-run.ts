@@ -31,7 +31,7 @@ const SUBQUERY_CHARS_MAX = 192 * 1024;
 const VALUE_STEPS = 30;
 
 /** A statement that cannot be planned before its subqueries have run, or that the ranges of one keyspace cannot execute. */
-type CompoundStatement = Omit<PreparedStatement, 'statement'>;
+type CompoundStatement = Omit<PreparedStatement, 'bound'>;
 
 /** A SELECT whose subqueries have run. */
 interface Prepared {

@@ -1,6 +1,6 @@
 import { ATOMIC_ROWS_MAX, CostError, JsonText, literal, valueOfJson } from '@holdfast/expression';
 import { FieldReader } from '@holdfast/index';
-import { decodeUtf8, utf8 } from '@holdfast/io';
+import { assert, decodeUtf8, utf8 } from '@holdfast/io';
 import { hasCode } from '@holdfast/wire';
 import { type PlannedStatement, planStatement } from '../change/plan-statement.ts';
 import { RESULT_CHARS_ENOUGH } from '../execute/result-size.ts';
@@ -93,7 +93,8 @@ export class InsertSourceRun {
 
   #prepare(prepared: PreparedStatement) {
     const scope = this.#scope;
-    const insert = prepared.statement as InsertStatement & { readonly source: InsertSource };
+    assert('statement' in prepared.bound, 'the plan of an INSERT with a query is not cached');
+    const insert = prepared.bound.statement as InsertStatement & { readonly source: InsertSource };
     const { query } = insert.source;
     const request: StatementRequest = { ...scope.request, text: query.text, rowsMax: ATOMIC_ROWS_MAX + 1 };
     // The conflicts are found at the revision of the query, which therefore has to include the writes to the target.

@@ -4,6 +4,7 @@ import { Consistency, KEY_BYTES_MAX, userKeyspace } from '@holdfast/wire';
 import { bindStatement, type BoundStatement } from '../bind/bind-statement.ts';
 import {
   type Bindings,
+  type FieldTypes,
   findUnusedParameter,
   PARAMETERS_MAX,
   parseParameters,
@@ -11,10 +12,12 @@ import {
   toPinnedTypes,
 } from '../bind/bindings.ts';
 import { findFieldError, NO_SCHEMA, type SchemaLookup, toFieldTypes } from '../bind/schema-catalog.ts';
-import type { ParsedQuery, QueryBlock, Statement } from '../language/ast.ts';
+import { type PlannedStatement, planStatement } from '../change/plan-statement.ts';
+import type { ParsedQuery, QueryBlock } from '../language/ast.ts';
 import { parseQuery } from '../language/parse-query.ts';
 import { QueryError } from '../language/query-error.ts';
 import { QUERY_CHARS_MAX, TEXT_STEPS } from '../language/token-stream.ts';
+import type { CachedStatement, FilledPlan, PlanCache } from '../prepare/plan-cache.ts';
 import { remainingMs, type RequestScope } from './keyspace-reader.ts';
 import type { GrantedRows, StatementRequest } from './statement.ts';
 
@@ -26,27 +29,30 @@ export interface PreparedStatement {
   readonly parsed: ParsedQuery;
   readonly parameters: Bindings['parameters'];
   readonly pinned: PinnedBindings;
-  /** Its subqueries have not run. */
-  readonly statement: Statement;
+  /** Undefined for a text whose plans are not cached. */
+  readonly cached: CachedStatement | undefined;
+  /** A cached plan with the values of this request, or else the statement, whose subqueries have not run. */
+  readonly bound: FilledPlan | BoundStatement;
   /** The rows that exist for the caller, by the names of the keyspaces. */
   readonly granted: ReadonlyMap<string, GrantedRows>;
   /** The current schemas refuse the change, so it is bound without them, and may only return the result of an earlier request. */
   readonly schemaError?: QueryError;
 }
 
-export type ParsedRequest = Omit<PreparedStatement, 'pinned' | 'statement'>;
+export type ParsedRequest = Omit<PreparedStatement, 'pinned' | 'bound'>;
 
 export function toBindings({
   parameters,
   pinned,
-}: Pick<PreparedStatement, 'parameters' | 'pinned'>): Bindings {
+}: Pick<PreparedStatement, 'parameters' | 'pinned'>): Bindings & { readonly types: FieldTypes } {
   return { parameters, nowMs: pinned.nowMs, types: toPinnedTypes(pinned.times, pinned.tables) };
 }
 
 /** The rights are checked here, so that no error of the binder reveals a schema to others. @throws HoldfastError, QueryError, QueryRequestError */
 export async function parseRequest(
-  { text, parameters: texts, permit }: StatementRequest,
+  { text, parameters: texts, permit, tenant = 0 }: StatementRequest,
   pacing: Pacing,
+  cache: PlanCache | undefined,
 ): Promise<ParsedRequest> {
   if (text.length > QUERY_CHARS_MAX || texts.length > PARAMETERS_MAX)
     throw new QueryError(
@@ -58,9 +64,10 @@ export async function parseRequest(
   // The caller has just parsed the parameters, so long ones are parsed in a turn of their own.
   pacing.charge(PARAMETER_STEPS * chars);
   if (pacing.isOver) await pacing.wait();
-  pacing.charge(chars + TEXT_STEPS * text.length);
+  const known = cache?.find(tenant, text);
+  pacing.charge(chars + (known === undefined ? TEXT_STEPS : 1) * text.length);
   const parameters = parseParameters(texts);
-  const parsed = parseQuery(text);
+  const parsed = known?.parsed ?? parseQuery(text);
   const unused = findUnusedParameter(parsed, texts.length);
   if (unused !== undefined)
     throw new QueryError(
@@ -76,7 +83,7 @@ export async function parseRequest(
       keys: undefined,
     },
   ]);
-  return { parsed, parameters, granted: new Map(granted) };
+  return { parsed, parameters, granted: new Map(granted), cached: known ?? cache?.add(tenant, parsed) };
 }
 
 /** Binds a statement as an earlier request has. @throws QueryError, CostError */
@@ -86,10 +93,25 @@ export async function bindPinned(
   pacing: Pacing,
 ): Promise<PreparedStatement> {
   const prepared = { ...request, pinned: { nowMs, times, tables } };
-  return {
-    ...prepared,
-    statement: (await bindPaced(request.parsed, toBindings(prepared), pacing)).statement,
-  };
+  return { ...prepared, bound: await bindCall(request, toBindings(prepared), pacing) };
+}
+
+function bindCall(
+  { parsed, cached }: ParsedRequest,
+  bindings: Bindings & { readonly types: FieldTypes },
+  pacing: Pacing,
+): FilledPlan | Promise<FilledPlan | BoundStatement> {
+  const bind = (): FilledPlan | Promise<BoundStatement> =>
+    cached?.plan(bindings, pacing) ?? bindPaced(parsed, bindings, pacing);
+  return pacing.isOver ? pacing.wait().then<FilledPlan | BoundStatement>(bind) : bind();
+}
+
+/** The plan of a statement on one keyspace. @throws QueryError, CostError */
+export function planPrepared({ parsed, bound }: PreparedStatement, pacing: Pacing): PlannedStatement {
+  if ('planned' in bound) return bound.planned;
+  const planned = planStatement(parsed.text, bound.statement);
+  pacing.charge(planned.plan.steps);
+  return planned;
 }
 
 /** See {@link PreparedStatement.schemaError}. */
@@ -114,11 +136,8 @@ export async function bindCurrent(
   const schemaOf = await readSchemas(request, scope, isLatest);
   const nowMs = scope.clock.wallMs();
   try {
-    const { statement, fields, times } = await bindPaced(
-      parsed,
-      { parameters, nowMs, types: toFieldTypes(schemaOf) },
-      pacing,
-    );
+    const bound = await bindCall(request, { parameters, nowMs, types: toFieldTypes(schemaOf) }, pacing);
+    const { fields, times } = bound;
     // An earlier revision can have rows of an earlier schema.
     const isHistorical = (scope.request.revision ?? 0) !== 0 && scope.transaction === undefined;
     const error = isHistorical ? undefined : findFieldError(parsed.text, fields, schemaOf);
@@ -133,7 +152,7 @@ export async function bindCurrent(
       const { key } = schemaOf(keyspace);
       return key === undefined ? [] : { keyspace, key: key.map(({ name, type }) => ({ name, type })) };
     });
-    return { ...request, granted, statement, pinned: { nowMs, times, ...(tables.length > 0 && { tables }) } };
+    return { ...request, granted, bound, pinned: { nowMs, times, ...(tables.length > 0 && { tables }) } };
   } catch (error) {
     if (isLatest || !(await isSchemaError(error, request, pacing))) throw error;
     return bindCurrent(request, scope, pacing, true);

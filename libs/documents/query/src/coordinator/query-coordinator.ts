@@ -4,10 +4,11 @@ import { capture, createRetryMutex, revisionRefusal, type Transport } from '@hol
 import { Consistency, hasCode, HoldfastError } from '@holdfast/wire';
 import { QueryRequestError } from '../bind/bindings.ts';
 import type { SchemaCatalog } from '../bind/schema-catalog.ts';
-import { isCompound, planStatement } from '../change/plan-statement.ts';
+import { isCompound } from '../change/plan-statement.ts';
 import { GroupMemory } from '../execute/group-memory.ts';
 import { classifyStatement } from '../language/parse-query.ts';
 import { QueryError } from '../language/query-error.ts';
+import { PlanCache, type PlanCounters } from '../prepare/plan-cache.ts';
 import { BatchAdmission } from './batch-admission.ts';
 import { CompoundRun } from './compound-run.ts';
 import { type GlobalIndexes, GlobalLookup } from './global-lookup.ts';
@@ -25,6 +26,7 @@ import {
   isSchemaError,
   type ParsedRequest,
   parseRequest,
+  planPrepared,
   type PreparedStatement,
 } from './prepared-statement.ts';
 import type { SelectPage } from './result-page.ts';
@@ -64,6 +66,7 @@ export class QueryCoordinator implements StatementRunner {
   readonly #batches: BatchAdmission;
   readonly #random: Random | undefined;
   readonly #plans: RequestScope['plans'];
+  readonly #cache = new PlanCache();
 
   constructor(
     transport: Transport,
@@ -83,13 +86,21 @@ export class QueryCoordinator implements StatementRunner {
     this.#planningPacer = Pacer.on(clock);
   }
 
+  get counters(): Readonly<PlanCounters> {
+    return this.#cache.counters;
+  }
+
   async page(given: StatementRequest): Promise<StatementPage> {
     const request = capture(given);
     const endsAtMs = this.#clock.monotonicMs() + (request.deadlineMs ?? this.#transport.deadlineMs);
     if (request.transaction !== undefined) checkFitsTransaction(request);
     const cursor = decodeStatementCursor(request);
     try {
-      const parsed = await parseRequest(request, this.#planningPacer);
+      const parsed = await parseRequest(
+        request,
+        this.#planningPacer,
+        this.#plans === 'best' ? this.#cache : undefined,
+      );
       const run = (): Promise<StatementPage> => this.#page(request, parsed, cursor, endsAtMs);
       return await run().catch((error: unknown) => {
         const isMissing = hasCode(error, 'HF_KEYSPACE_NOT_FOUND') && error.outcome === 'not_applied';
@@ -151,8 +162,7 @@ export class QueryCoordinator implements StatementRunner {
     cursor: StatementCursor | undefined,
   ): Promise<StatementPage> {
     if (isCompound(prepared.parsed)) return new CompoundRun(scope, prepared, cursor).page();
-    const planned = planStatement(scope.request.text, prepared.statement);
-    this.#planningPacer.charge(planned.plan.steps);
+    const planned = planPrepared(prepared, this.#planningPacer);
     return planned.kind === 'select'
       ? readSelectPage(scope, prepared, planned.plan, cursor)
       : new ChangeRun(scope, prepared, planned).page(cursor);

@@ -14,6 +14,7 @@ import {
   encodeQueryRequest,
   type SentStatement,
 } from '../../../libs/documents/query/src/message/query-request.ts';
+import { ProgramCache } from '../../../libs/documents/query/src/message/program-cache.ts';
 import { MemorySource } from '../../../libs/documents/query/testing/memory-source.ts';
 import { makeRow, planText } from '../../../libs/documents/query/testing/run-query.ts';
 import { decodeMessage, encodeMessage, MessageKind } from '../../../libs/replication/gossip/src/message.ts';
@@ -72,7 +73,7 @@ function query(text: string, rows: readonly object[]): Sample {
   return {
     bytes: encodeQueryRequest({ ...request, plan: planText(text).plan }),
     async read(bytes) {
-      const { plan, ...rest } = decodeQueryRequest(bytes) as SentStatement;
+      const { plan, ...rest } = decodeQueryRequest(bytes, new ProgramCache()) as SentStatement;
       const runner = new SelectRunner(plan, rest.keys);
       const limits = { readsMax: 100, readBytesMax: 100_000 };
       const found = gather(plan, [

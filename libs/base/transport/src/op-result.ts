@@ -42,6 +42,8 @@ export interface OpResult {
    * values. Otherwise empty.
    */
   readonly context: Uint8Array;
+  /** Get with `pinned`: the revision at which it has read. */
+  readonly snapshot?: Revision;
   /** Counting scan: number of rows. Deletion of a range: number of deleted keys. Otherwise 0. */
   readonly count: number;
   /** Transaction: all checks held. */

@@ -134,6 +134,8 @@ export interface GetOperation
   extends BaseOperation<typeof OpKind.get | typeof OpKind.getRevision>, ReadFields {
   /** For change feeds: `get` also returns a value that has expired, until its deletion is in the log. Not over HTTP. */
   readonly includesExpired?: boolean | undefined;
+  /** For statements: `get` reads at a snapshot like a query, and the result has its revision. Not over HTTP. */
+  readonly pinned?: boolean | undefined;
 }
 
 export interface ScanOperation extends BaseOperation<typeof OpKind.scan>, ReadFields, IntervalFields {

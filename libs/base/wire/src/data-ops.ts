@@ -229,7 +229,10 @@ export const OpFlag = {
   includesExpired: 8,
   /** Transaction, in the same bit: its idempotency key is that of a statement. See `TransactionOperation.isStatement`. */
   isStatement: 8,
-  /** Scan of the latest state: the response is a snapshot and has its revision for the following pages. */
+  /**
+   * Scan of the latest state: the response is a snapshot and has its revision for the following pages. Get: it reads like a query,
+   * and the context of the response is the revision of its snapshot, in 8 bytes.
+   */
   pinned: 16,
   /**
    * Write: the idempotency key belongs to one call, so its record is kept for minutes instead of a day.

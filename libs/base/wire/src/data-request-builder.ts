@@ -141,8 +141,9 @@ export class DataRequestBuilder implements PayloadSource {
     deadlineMs = 0,
     level = 0,
     includesExpired = false,
+    pinned = false,
   ): number {
-    const flags = includesExpired ? OpFlag.includesExpired : 0;
+    const flags = (includesExpired ? OpFlag.includesExpired : 0) | (pinned ? OpFlag.pinned : 0);
     return this.#read(OpKind.get, range, keyspace, key, revision, deadlineMs, level, flags);
   }
 

@@ -132,8 +132,10 @@ export class DataResponseBuilder implements PayloadSource {
     served: Consistency = Consistency.strong,
     stalenessMs = 0,
     flags = 0,
+    context: Uint8Array = EMPTY_BYTES,
   ): void {
-    this.#answer(index, 0, flags & ~AnswerFlag.found, revision, served, stalenessMs);
+    const at = this.#answer(index, 0, flags & ~AnswerFlag.found, revision, served, stalenessMs);
+    if (context.length > 0) this.#context(at, context);
     this.#finish();
   }
 

@@ -111,6 +111,12 @@ export class FieldReader {
     }
   }
 
+  /** Lets go of the last document. */
+  clear(): void {
+    this.#begin(EMPTY_BYTES, 0);
+    this.#unescaped = EMPTY_BYTES;
+  }
+
   #begin(bytes: Uint8Array, end: number): void {
     if (bytes !== this.#bytes) {
       this.#bytes = bytes;

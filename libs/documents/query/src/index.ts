@@ -45,6 +45,7 @@ export { QUERY_CHARS_MAX, TEXT_STEPS, TokenStream } from './language/token-strea
 export { type Token, tokenize } from './language/token.ts';
 export { encodeJointAnswer, type JointAnswer, NO_RESULTS } from './message/multi-range-response.ts';
 export { encodePageAnswer, type PageAnswer, type ReadCheck } from './message/page-response.ts';
+export { ProgramCache } from './message/program-cache.ts';
 export {
   decodeQueryRequest,
   encodeQueryRequest,

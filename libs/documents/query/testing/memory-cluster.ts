@@ -4,17 +4,19 @@ import {
   type Clock,
   compareBytes,
   EMPTY_BYTES,
+  equalBytes,
   type KeyspaceId,
   type RangeId,
   revision,
   utf8,
 } from '@holdfast/io';
 import type { Operation, OpResult, RangePart, Transport } from '@holdfast/transport';
-import { HoldfastError } from '@holdfast/wire';
+import { HoldfastError, OpKind } from '@holdfast/wire';
 import { QueryCoordinator } from '../src/coordinator/query-coordinator.ts';
 import type { StatementPage, StatementRequest } from '../src/coordinator/statement.ts';
 import { AccessGoneError, SelectRunner } from '../src/execute/page.ts';
 import { encodePageAnswer } from '../src/message/page-response.ts';
+import { ProgramCache } from '../src/message/program-cache.ts';
 import { decodeQueryRequest } from '../src/message/query-request.ts';
 import { explainPlan } from '../src/plan/explain.ts';
 import { checkLookup } from '../src/plan/table-plan.ts';
@@ -41,6 +43,8 @@ export class MemoryCluster {
   reads = 0;
   /** The revisions that pages were requested for; undefined = the latest one. */
   readonly revisions = new Set<number | undefined>();
+  /** Those of a node with all ranges. Replace it to restart that. */
+  programs: ProgramCache = new ProgramCache();
   #nowMs = 0;
   #last: Promise<unknown> = Promise.resolve();
   readonly #sources = new WeakMap<MemoryKeyspace, Map<string, MemorySource>>();
@@ -77,6 +81,10 @@ export class MemoryCluster {
     });
   }
 
+  get counters(): QueryCoordinator['counters'] {
+    return this.#coordinator.counters;
+  }
+
   page(text: string, options: Partial<StatementRequest> = {}): Promise<StatementPage> {
     return this.#coordinator.page({ text, parameters: [], ...options });
   }
@@ -107,7 +115,7 @@ export class MemoryCluster {
   }
 
   async #answer(
-    { keyspace, key, endKey = EMPTY_BYTES, value = EMPTY_BYTES, revision: at }: Operation,
+    { kind, keyspace, key, endKey = EMPTY_BYTES, value = EMPTY_BYTES, revision: at }: Operation,
     endsAtMs: number,
   ): Promise<OpResult> {
     const name = String(keyspace);
@@ -121,11 +129,22 @@ export class MemoryCluster {
         resumeKey: parts.at(1)?.start,
         keyspaceId: [...this.keyspaces.keys()].indexOf(name) + 1,
       }) as OpResult;
-    const request = decodeQueryRequest(value);
-    if (request.kind !== 'page' && request.kind !== 'plan') return answer(EMPTY_BYTES);
+    if (kind === OpKind.get) {
+      const row = held.rows.find((one) => equalBytes(one.key, key));
+      const result = answer(row?.bytes.subarray(row.start, row.end) ?? EMPTY_BYTES);
+      const columns = row && {
+        revision: revision(row.revision),
+        contentType: utf8(row.contentType),
+        expiresAtMs: row.expiresAtMs,
+      };
+      this.reads++;
+      return { ...result, snapshot: result.revision, found: row !== undefined, ...columns };
+    }
+    const request = decodeQueryRequest(value, this.programs);
+    if (request?.kind !== 'page' && request?.kind !== 'plan') return answer(EMPTY_BYTES);
     const { plan } = request;
     const source = this.#source(held, parts[0]);
-    const runner = new SelectRunner(plan, request.keys);
+    const runner = new SelectRunner(plan, request.keys, undefined, request.call);
     if (request.kind === 'plan') {
       checkLookup(plan, request.keys, source.environment);
       return answer(utf8(JSON.stringify(explainPlan(plan, runner.access(source.environment), false))));

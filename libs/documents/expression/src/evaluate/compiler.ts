@@ -8,6 +8,7 @@ import {
   findElementCollation,
   withoutTimeCast,
 } from '../program/expression.ts';
+import { type Literal, literalType } from '../program/placeholder.ts';
 import { type ArithmeticOperator, createCalculator, opposite } from '../value/arithmetic.ts';
 import { decodeValue, isArray, visitElements } from '../value/elements.ts';
 import { FUNCTIONS } from '../value/functions.ts';
@@ -56,6 +57,8 @@ export class Compiler {
     this.#fields.expressions++;
     switch (expression.kind) {
       case 'literal': {
+        const position = expression.placeholder?.position;
+        if (position !== undefined) return (view) => view.parameters[position];
         const { value } = expression;
         return () => value;
       }
@@ -299,8 +302,10 @@ export class Compiler {
   /** The ordered form of a time, which is valid until the next row. */
   #time(expression: Expression): (view: RowView) => Uint8Array {
     if (expression.kind === 'literal') {
-      const constant = toOrderedBytes(expression.value, 'time');
-      return () => constant;
+      return specialize([expression], ([value]) => {
+        const constant = toOrderedBytes(value, 'time');
+        return () => constant;
+      });
     }
     const [write, writer] = [this.ordered(expression, 'time'), newWriter()];
     return (view) => {
@@ -331,10 +336,12 @@ export class Compiler {
       return (view) => compareOrdered(operator, first(view), second(view));
     }
     if (right.kind === 'literal' && left.kind === 'path') {
-      return fieldAgainstConstant(this.#fields.readNumber(left.path), operator, right.value);
+      const field = this.#fields.readNumber(left.path);
+      return specialize([right], ([value]) => fieldAgainstConstant(field, operator, value));
     }
     if (left.kind === 'literal' && right.kind === 'path') {
-      return fieldAgainstConstant(this.#fields.readNumber(right.path), MIRRORED[operator], left.value);
+      const field = this.#fields.readNumber(right.path);
+      return specialize([left], ([value]) => fieldAgainstConstant(field, MIRRORED[operator], value));
     }
     const [valueLeft, valueRight] = [this.operand(left), this.operand(right)];
     return (view) => compareValues(operator, valueLeft(view), valueRight(view));
@@ -344,7 +351,7 @@ export class Compiler {
     if (isLookedUp(items)) {
       return this.#isAmong(
         operand,
-        items.flatMap((item) => (item.kind === 'literal' ? [item.value] : [])),
+        items.filter((item) => item.kind === 'literal'),
         findCollation(operand, items[0]),
       );
     }
@@ -354,16 +361,18 @@ export class Compiler {
   }
 
   /** One hash lookup instead of a comparison with each constant. */
-  #isAmong(operand: Expression, constants: readonly Value[], collation: Collation): Test {
-    const known = new Set(constants.map((constant) => keyText(toOrderedBytes(constant, collation))));
+  #isAmong(operand: Expression, constants: readonly Literal[], collation: Collation): Test {
     const write = this.ordered(operand, collation);
     const writer = newWriter();
-    return (view) => {
-      writer.clear();
-      write(view, writer);
-      const ordered = writer.view();
-      return ordered[0] <= Tag.null ? null : known.has(keyText(ordered));
-    };
+    return specialize(constants, (values) => {
+      const known = new Set(values.map((value) => keyText(toOrderedBytes(value, collation))));
+      return (view) => {
+        writer.clear();
+        write(view, writer);
+        const ordered = writer.view();
+        return ordered[0] <= Tag.null ? null : known.has(keyText(ordered));
+      };
+    });
   }
 
   #element(operand: Expression, array: Expression): Test {
@@ -384,9 +393,11 @@ export class Compiler {
       const text = evaluate(view);
       return typeof text === 'string' ? like.matches(text, view.budget) : this.#noResult('LIKE', [text]);
     };
-    if (pattern.kind === 'literal' && typeof pattern.value === 'string') {
-      const like = new LikePattern(pattern.value, escape);
-      return (view) => matches(view, like);
+    if (pattern.kind === 'literal' && literalType(pattern) === 'string') {
+      return specialize([pattern], ([text]) => {
+        const like = new LikePattern(text as string, escape);
+        return (view) => matches(view, like);
+      });
     }
     const evaluatePattern = this.value(pattern);
     return (view) => {
@@ -396,6 +407,25 @@ export class Compiler {
       return matches(view, new LikePattern(written, escape));
     };
   }
+}
+
+/** Builds a function for the values of constants. With placeholders, it is built again whenever the view has those of another call. */
+function specialize<T>(
+  constants: readonly Literal[],
+  build: (values: readonly Value[]) => (view: RowView) => T,
+): (view: RowView) => T {
+  const positions = constants.map(({ placeholder }) => placeholder?.position);
+  const buildFor = (parameters: readonly Value[]): ((view: RowView) => T) =>
+    build(
+      positions.map((position, i) => (position === undefined ? constants[i].value : parameters[position])),
+    );
+  if (positions.every((position) => position === undefined)) return buildFor([]);
+  let last: { readonly parameters: readonly Value[]; readonly evaluate: (view: RowView) => T } | undefined;
+  return (view) => {
+    const { parameters } = view;
+    if (last?.parameters !== parameters) last = { parameters, evaluate: buildFor(parameters) };
+    return last.evaluate(view);
+  };
 }
 
 export function toWrite(evaluate: Evaluate): Write {

@@ -65,6 +65,8 @@ export class RowView {
   /** The buffer with the fields. */
   json: Uint8Array = EMPTY_BYTES;
   slots: readonly Value[] = [];
+  /** The values of the placeholders, by their positions. Each call has an array of its own, which never changes. */
+  parameters: readonly Value[] = [];
   /** The result of the instruction `now`. */
   nowMs = 0;
   /** The current elements of `UNNEST` and of quantifiers, by the numbers of their variables. */
@@ -105,6 +107,14 @@ export class RowView {
     }
     this.json = concatBytes(parts);
     this.row = { ...NO_ROW, key };
+  }
+
+  /** Lets go of the last row, whose bytes can be part of a large buffer. */
+  clear(): void {
+    this.row = NO_ROW;
+    this.json = EMPTY_BYTES;
+    this.variables.length = 0;
+    this.#fields.clear();
   }
 
   /** Takes the values of a group. */

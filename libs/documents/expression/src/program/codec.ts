@@ -1,6 +1,6 @@
 import type { Value } from '../value/value.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
-import type { Expression } from './expression.ts';
+import type { Expression, Placeholder } from './expression.ts';
 
 // A program is JSON without names of members: a record is the array of its values. Decoding verifies, so one declaration gives both
 // the format and its limits (docs/formats/programs.md).
@@ -25,6 +25,7 @@ export interface Decoding extends Omit<Encoding, 'constants'> {
   readonly budget: WorkBudget;
   /** The expressions that are no operand of another one. */
   readonly roots: Expression[];
+  readonly placeholders: Required<Placeholder>[];
 }
 
 /** The format of a part of a program. Both methods throw `ProgramError` and `CostError`. */

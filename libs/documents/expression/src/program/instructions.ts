@@ -4,7 +4,7 @@ import { ARITHMETIC_OPERATORS } from '../value/arithmetic.ts';
 import { CostError } from '../value/cost-error.ts';
 import { FUNCTIONS } from '../value/functions.ts';
 import { JsonText, toJsonText, typeName } from '../value/value.ts';
-import type { WorkBudget } from '../value/work-budget.ts';
+import { STEPS_MAX, type WorkBudget } from '../value/work-budget.ts';
 import {
   type Codec,
   countUpTo,
@@ -29,8 +29,10 @@ import {
   LEASE_ID,
   literal,
   type OrderItem,
+  type Placeholder,
   type Step,
 } from './expression.ts';
+import { placeholderLiteral } from './placeholder.ts';
 
 /** Maximum number of steps of a path in a statement. An assignment takes time quadratic in them. */
 export const FIELD_STEPS_MAX = 64;
@@ -56,7 +58,7 @@ export const EXPRESSION: Codec<Expression> = {
     const [type, untyped]: readonly unknown[] = Array.isArray(json) ? json : [];
     const expression: Expression =
       type === 'time' || type === 'times'
-        ? { ...decodeUntyped(untyped, decoding), type }
+        ? Object.assign(decodeUntyped(untyped, decoding), { type })
         : decodeUntyped(json, decoding);
     if (--decoding.depth === 0) decoding.roots.push(expression);
     return expression;
@@ -80,7 +82,8 @@ type Without<T, Name extends string> = T extends unknown ? Omit<T, Name> : never
 type Instruction =
   | Without<Exclude<Expression, { kind: 'literal' | 'aggregate' }>, 'at' | 'type' | 'table'>
   /** A `verbatim` number is written into a document as it is spelled. */
-  | { readonly kind: 'constant' | 'verbatim'; readonly position: number };
+  | { readonly kind: 'constant' | 'verbatim'; readonly position: number }
+  | ({ readonly kind: 'placeholder' } & Required<Placeholder>);
 
 const NUMBER = countUpTo(MANY);
 const STEP = scalarOf<Step>(
@@ -111,12 +114,17 @@ const OPERANDS = {
   like: { operand: EXPRESSION, pattern: EXPRESSION, escape: TEXT },
   call: { name: oneOf(...Object.keys(FUNCTIONS)), operands: EXPRESSIONS },
   slot: { slot: NUMBER },
+  placeholder: {
+    position: NUMBER,
+    typeName: oneOf('number', 'string', 'array', 'object'),
+    stepsMax: countUpTo(STEPS_MAX),
+  },
 };
 const INSTRUCTION = variantOf<Instruction>(OPERANDS);
 
 /** The names of the instructions that an entry of a log can have. */
 export const REPLICATED_INSTRUCTIONS: readonly string[] = Object.keys(OPERANDS).filter(
-  (kind) => kind !== 'slot',
+  (kind) => kind !== 'slot' && kind !== 'placeholder',
 );
 
 function descend(state: { depth: number }): void {
@@ -128,6 +136,11 @@ function encodeUntyped(expression: Expression, encoding: Encoding): unknown {
   assert(expression.kind !== 'aggregate', 'the planner has replaced aggregates by slots');
   if (encoding.isReplicated) checkReplicable(expression);
   if (expression.kind !== 'literal') return INSTRUCTION.encode(expression, encoding);
+  if (expression.placeholder !== undefined)
+    return INSTRUCTION.encode(
+      { kind: 'placeholder', ...(expression.placeholder as Required<Placeholder>) },
+      encoding,
+    );
   const { value = null } = expression;
   if (
     value === null ||
@@ -146,6 +159,12 @@ function decodeUntyped(json: unknown, decoding: Decoding): Expression {
   // The sum turns -0 into 0.
   if (Number.isSafeInteger(json)) return literal(0, Number(json) + 0);
   const instruction = INSTRUCTION.decode(json, decoding);
+  if (instruction.kind === 'placeholder') {
+    const placeholder = placeholderLiteral(0, instruction, undefined);
+    if (decoding.isReplicated) checkReplicable(placeholder);
+    decoding.placeholders.push(instruction);
+    return placeholder;
+  }
   if ('position' in instruction) {
     const { text, value } = decoding.constants.at(instruction.position) ?? malformed('a constant');
     if (instruction.kind === 'constant') return literal(0, value);
@@ -160,6 +179,7 @@ function decodeUntyped(json: unknown, decoding: Decoding): Expression {
 
 function checkReplicable(expression: Expression): void {
   if (expression.kind === 'slot') malformed('an instruction about one row');
+  if (expression.kind === 'literal' && expression.placeholder !== undefined) malformed('a constant');
   if (expression.kind !== 'call') return;
   const {
     runtimeDependentFrom = Infinity,
@@ -188,7 +208,7 @@ export function findCallProblem(
     const check = constants?.[i];
     if (check === undefined) continue;
     const reason =
-      operand.kind === 'literal'
+      operand.kind === 'literal' && operand.placeholder?.position === undefined
         ? check(operand.value, budget)
         : `${name} takes a literal or a parameter here`;
     if (reason !== undefined) return { at: operand.at, reason };

@@ -15,7 +15,7 @@ const PROGRAM_VERSION = 6;
 /** Steps to decode one byte of a program, besides those for its instructions. */
 export const PROGRAM_BYTE_STEPS = 4;
 
-export interface Decoded<T> {
+export interface Decoded<T> extends Pick<Decoding, 'placeholders'> {
   readonly body: T;
   /** A range accepts the program from this version of its commands on. */
   readonly version: number;
@@ -36,6 +36,7 @@ export function fromProgramJson<T>(codec: Codec<T>, json: unknown, isReplicated 
   if (version !== PROGRAM_VERSION || !Array.isArray(texts)) malformed(`version ${PROGRAM_VERSION}`);
   if (texts.length * EXPRESSION_STEPS > STEPS_MAX) malformed('fewer constants');
   const roots: Expression[] = [];
+  const placeholders: Decoding['placeholders'] = [];
   const budget = new WorkBudget('verifying the program', 2 * STEPS_MAX);
   const body = codec.decode(encoded, {
     constants: texts.map(decodeConstant),
@@ -43,8 +44,9 @@ export function fromProgramJson<T>(codec: Codec<T>, json: unknown, isReplicated 
     depth: 0,
     budget,
     roots,
+    placeholders,
   });
-  return { body, version, steps: stepsOfExpressions(roots) };
+  return { body, version, placeholders, steps: stepsOfExpressions(roots) };
 }
 
 function decodeConstant(text: unknown): Decoding['constants'][number] {

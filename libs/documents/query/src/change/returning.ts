@@ -6,7 +6,7 @@ import {
   RowView,
   stepsOfExpressions,
 } from '@holdfast/expression';
-import { compileColumns, objectText } from '../execute/page.ts';
+import { compileColumns, objectText } from '../execute/compiled-select.ts';
 import type { ChangeStatement, SelectItem } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
 import type { Composite } from '../prepare/template.ts';

@@ -184,6 +184,7 @@ export class KeyspaceReader {
     const asking = {
       transport,
       statement,
+      tenant: request.tenant,
       keyspace: this.rows.keyspace,
       explain: isAnalyzed,
       transaction: this.#scope.transaction?.open(statement, this.#readStored),
@@ -271,6 +272,23 @@ export class KeyspaceReader {
       key = result.resumeKey === undefined ? undefined : copyBytes(result.resumeKey);
     }
     return { revision, plan: { step: 'merge', from } };
+  }
+
+  /** One row, at the snapshot that a query would read. @param revision 0 = the latest one */
+  get(key: Uint8Array, revision: number): Promise<OpResult> {
+    const { keyspace } = this.rows;
+    const operation = {
+      kind: OpKind.get,
+      keyspace,
+      key,
+      ...this.#readAt(revision, this.#scope),
+      pinned: true,
+    };
+    const check = (result: OpResult): OpResult => {
+      this.#answered(result);
+      return result;
+    };
+    return execute(this.#scope.transport, operation, check, undefined);
   }
 
   /** The revision at which a query over the whole keyspace would read now. */

@@ -1,11 +1,11 @@
 import type { NodeId } from '@holdfast/io';
-import { asIs, execute, type OpResult, type RangePart } from '@holdfast/transport';
-import { Consistency, OpKind } from '@holdfast/wire';
+import type { OpResult, RangePart } from '@holdfast/transport';
+import { Consistency } from '@holdfast/wire';
 import { decodeJointAnswer, type JointAnswer } from '../message/multi-range-response.ts';
-import { encodeQueryRequest, JOINT_RANGES_MAX } from '../message/query-request.ts';
+import { encodeQueryRequest, JOINT_RANGES_MAX, type QueryRequest } from '../message/query-request.ts';
 import type { PageAnswer } from '../message/page-response.ts';
 import type { PlaceRequest } from '../execute/gather.ts';
-import type { Asking, PlaceAnswer } from './range-source.ts';
+import { type Asking, type PlaceAnswer, sendQuery } from './range-source.ts';
 
 /** A range that waits for the end of the turn. */
 interface Waiting {
@@ -130,22 +130,12 @@ export class MultiRangePages {
     { after, rowsMax, wantsAll }: PlaceRequest,
     isFirst: boolean,
   ): Promise<Omit<NodeAnswer, 'parts'> | undefined> {
-    const { statement, keyspace, transport } = this.#asking;
+    const { statement } = this.#asking;
     const ranges = parts.map(({ range, start, end }) => ({ range, start, end }));
-    const value = encodeQueryRequest({
-      kind: 'pages',
-      ...statement,
-      after,
-      rowsMax,
-      wantsAll,
-      ranges,
-      isFirst,
-    });
-    const { start: key, end: endKey } = parts[0]!;
-    const operation = { kind: OpKind.query, keyspace, key, endKey, value, ...this.#asking.options() };
+    const query: QueryRequest = { kind: 'pages', ...statement, after, rowsMax, wantsAll, ranges, isFirst };
+    const value = encodeQueryRequest(query, this.#asking);
     try {
-      const result = await execute(transport, operation, asIs, undefined);
-      this.#asking.answered(result);
+      const result = await sendQuery(this.#asking, parts[0]!, query, value);
       return { ...decodeJointAnswer(result.value), revision: result.revision };
     } catch {
       return undefined;

@@ -12,6 +12,7 @@ import { PlanCache, type PlanCounters } from '../prepare/plan-cache.ts';
 import { BatchAdmission } from './batch-admission.ts';
 import { CompoundRun } from './compound-run.ts';
 import { type GlobalIndexes, GlobalLookup } from './global-lookup.ts';
+import { planKeyRead, readKeys } from './key-read.ts';
 import {
   createPause,
   explainPlan,
@@ -222,24 +223,26 @@ function toApiError(error: unknown, hasCursor: boolean): unknown {
 /** One page of a SELECT from one keyspace. */
 async function readSelectPage(
   scope: RequestScope,
-  { parsed: { explain }, pinned, granted }: PreparedStatement,
+  { parsed: { explain }, pinned, granted, bound }: PreparedStatement,
   plan: SelectPlan,
   cursor: StatementCursor | undefined,
 ): Promise<StatementPage> {
   const { request } = scope;
   const [rows] = granted.values();
   const reader = new KeyspaceReader(scope, rows);
-  if (explain === 'plan') return explainPlan(scope, reader, plan);
+  const statement = { plan, keys: reader.rows.keys, call: 'call' in bound ? bound.call : undefined };
   const refusal = revisionRefusal(request);
-  if (refusal !== undefined) throw refusal;
+  if (refusal !== undefined && explain !== 'plan') throw refusal;
+  const keyRead = cursor === undefined ? planKeyRead(scope, statement) : undefined;
+  const whole = keyRead && (await readKeys(scope, reader, keyRead, explain));
+  if (whole !== undefined) return whole;
+  if (explain === 'plan') return explainPlan(scope, reader, plan);
   reader.id = cursor?.keyspaceId ?? reader.id;
   const { consistency, revision = 0 } = request;
   const isAnalyzed = explain === 'analyze';
   const pause = isAnalyzed ? undefined : createPause(scope, [rows]);
   const read = (from: ResultPosition | undefined, rowsMax: number, ahead?: ReadAhead): Promise<SelectPage> =>
-    reader
-      .select({ plan, keys: reader.rows.keys }, { consistency, ahead, isAnalyzed, pause })
-      .page(from, rowsMax, revision);
+    reader.select(statement, { consistency, ahead, isAnalyzed, pause }).page(from, rowsMax, revision);
   const result = await readResultPage(scope, { plan, pinned, isAnalyzed, read }, [reader], cursor);
   const { position, orders: _orders, isLate: _isLate, ...page } = result;
   if (position === undefined) return page;

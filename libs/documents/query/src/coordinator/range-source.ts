@@ -4,13 +4,14 @@ import { HoldfastError, OpKind } from '@holdfast/wire';
 import { QueryRequestError } from '../bind/bindings.ts';
 import type { Place, PlacePage, PlaceRequest } from '../execute/gather.ts';
 import { decodePageAnswer, type PageAnswer } from '../message/page-response.ts';
-import { encodeQueryRequest, type SentStatement } from '../message/query-request.ts';
+import { encodeQueryRequest, type QueryRequest, type SentStatement } from '../message/query-request.ts';
 import type { TransactionQuery } from './transaction-view.ts';
 
 /** Common parameters of all requests of one statement. */
 export interface Asking {
   readonly transport: Transport;
   readonly statement: SentStatement;
+  readonly tenant?: number | undefined;
   readonly explain: boolean;
   readonly transaction?: TransactionQuery | undefined;
   readonly keyspace: Operation['keyspace'];
@@ -41,14 +42,22 @@ export interface PlaceAnswer extends PageAnswer {
 /** Requests a page from the range in which `[start, end)` begins. */
 export async function requestPage(
   asking: Asking,
-  { start, end }: KeyInterval,
+  span: KeyInterval,
   request: PlaceRequest,
 ): Promise<PlaceAnswer> {
-  const { transport, keyspace } = asking;
-  const value = encodePageRequest(asking, request);
-  const operation = { kind: OpKind.query, keyspace, key: start, endKey: end, value, ...asking.options() };
-  const result = await execute(transport, operation, asIs, undefined);
-  asking.answered(result);
+  const { statement, explain, transaction } = asking;
+  const query: QueryRequest = {
+    kind: 'page',
+    ...statement,
+    ...request,
+    explain,
+    hidden: transaction?.hidden,
+  };
+  const isFirst = request.after === undefined && request.resume === undefined && request.cutoff === undefined;
+  const value =
+    (isFirst ? asking.firstPages.get(request.rowsMax) : undefined) ?? encodeQueryRequest(query, asking);
+  if (isFirst) asking.firstPages.set(request.rowsMax, value);
+  const result = await sendQuery(asking, span, query, value);
   const { revision, resumeKey } = result;
   try {
     const next = resumeKey === undefined ? undefined : copyBytes(resumeKey);
@@ -59,22 +68,26 @@ export async function requestPage(
   }
 }
 
-function encodePageRequest(
-  { statement, explain, firstPages, transaction }: Asking,
-  request: PlaceRequest,
-): Uint8Array {
-  const isFirst = request.after === undefined && request.resume === undefined && request.cutoff === undefined;
-  const known = isFirst ? firstPages.get(request.rowsMax) : undefined;
-  if (known !== undefined) return known;
-  const value = encodeQueryRequest({
-    kind: 'page',
-    ...statement,
-    ...request,
-    explain,
-    hidden: transaction?.hidden,
-  });
-  if (isFirst) firstPages.set(request.rowsMax, value);
-  return value;
+/** Sends a request for rows, and sends it again with its program if the node lacks that. @param value its encoding */
+export async function sendQuery(
+  asking: Asking,
+  { start: key, end: endKey }: KeyInterval,
+  query: QueryRequest,
+  value: Uint8Array = encodeQueryRequest(query, asking),
+): Promise<OpResult> {
+  const { transport, keyspace, tenant } = asking;
+  const send = (bytes: Uint8Array): Promise<OpResult> =>
+    execute(
+      transport,
+      { kind: OpKind.query, keyspace, key, endKey, value: bytes, ...asking.options() },
+      asIs,
+      undefined,
+    );
+  let result = await send(value);
+  if (result.value.length === 0)
+    result = await send(encodeQueryRequest(query, { tenant, needsProgram: true }));
+  asking.answered(result);
+  return result;
 }
 
 /** Resolves with undefined when the range has to be asked by itself. */

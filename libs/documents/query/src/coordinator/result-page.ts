@@ -57,6 +57,11 @@ export interface PageResources {
   readonly readsMax?: number | undefined;
 }
 
+/** What one response adds to `StatementPage.reads`. */
+export function countReads({ entries, rows, steps }: PageAnswer['cost']): number {
+  return REQUEST_READS + Math.max(entries + rows, steps / STEPS_PER_READ);
+}
+
 export function isLateError(error: unknown): boolean {
   return hasCode(error, 'HF_TIMEOUT', 'HF_DEADLINE_EXCEEDED');
 }
@@ -209,7 +214,7 @@ export class ResultPage implements PlaceLog {
 
   answered(place: RangeSource, { cost, rows, groups, plan, warning }: PageAnswer): void {
     if (warning !== undefined) this.#resources.warn(warning);
-    this.#reads += REQUEST_READS + Math.max(cost.entries + cost.rows, cost.steps / STEPS_PER_READ);
+    this.#reads += countReads(cost);
     if (plan === undefined) return;
     const { actual, from = [plan] } = this.#steps.get(place) ?? {};
     this.#steps.set(place, {

@@ -15,7 +15,7 @@ import { compareBytes, EMPTY_BYTES } from '@holdfast/io';
 import type { GroupsPlan } from '../plan/select-plan.ts';
 import { type Group, Groups, type PartialGroup } from './groups.ts';
 import { OrderKeys } from './order-keys.ts';
-import { compileColumns, objectText } from './page.ts';
+import { compileColumns, objectText } from './compiled-select.ts';
 import type { ResultRow } from './top-rows.ts';
 
 interface SortedGroup {

@@ -1,25 +1,16 @@
 import {
   compareOrders,
-  compileAssignment,
-  Compiler,
-  CostError,
   type Expression,
-  FieldList,
   findCollation,
-  findExpression,
-  listConjuncts,
-  listOperands,
   type OrderItem,
-  RowView,
-  type Test,
+  type RowView,
   UnnestVariable,
+  type Value,
   withoutTimeCast,
-  type Write,
 } from '@holdfast/expression';
 import { ORDERED_BYTES_MAX } from '@holdfast/index';
 import { compareBytes, type Kernels, type KeyInterval, keyText, pureKernels } from '@holdfast/io';
 import { castToTime } from '../bind/type-rules.ts';
-import type { SelectItem } from '../language/ast.ts';
 import {
   chooseAccess,
   formatAccessName,
@@ -36,12 +27,14 @@ import {
   type SelectPlan,
 } from '../plan/select-plan.ts';
 import { PAGE_ROWS_MAX } from '../plan/single-paths.ts';
+import { compileSelect, type PreparedCall } from '../prepare/prepared-select.ts';
+import { type CompiledSelect, objectText } from './compiled-select.ts';
 import { Groups, type PartialGroup } from './groups.ts';
-import { OrderKeys } from './order-keys.ts';
+import type { OrderKeys } from './order-keys.ts';
 import { RawFilter } from './raw-filter.ts';
 import type { SpanRecorder } from './read-spans.ts';
-import { RESULT_CHARS_ENOUGH, ROW_CHARS_MAX } from './result-size.ts';
-import { RowGrouper } from './row-grouper.ts';
+import { RESULT_CHARS_ENOUGH } from './result-size.ts';
+import type { RowGrouper } from './row-grouper.ts';
 import { type Position, ReadBudget, RowReader, type Visit } from './row-reader.ts';
 import type { Source } from './source.ts';
 import { type ResultRow, TopRows } from './top-rows.ts';
@@ -79,9 +72,6 @@ export const LOSSLESS_ROWS = 4096;
 /** A page ends at this size of its groups, in bytes. The caller merges the groups of all pages. */
 const GROUPS_BYTES_ENOUGH = 1024 * 1024;
 
-/** The steps of a `WorkBudget` that one operator takes with small values. */
-const OPERATOR_STEPS = 20;
-
 export interface Page {
   /** In the order of the statement. */
   readonly rows: readonly ResultRow[];
@@ -117,51 +107,30 @@ export class AccessGoneError extends Error {
   override readonly name = 'AccessGoneError';
 }
 
-/** A compiled statement, which runs in one place over many pages. */
+/** A statement with the values of one call, which runs in one place over many pages. */
 export class SelectRunner {
   readonly #plan: SelectPlan;
   readonly #keys: readonly KeyInterval[] | undefined;
-  readonly #fields = new FieldList();
-  readonly #view: RowView;
-  readonly #where: Test;
-  readonly #keyTests: readonly Test[];
-  readonly #orderKeys: OrderKeys;
-  readonly #columns: readonly (readonly [name: string, write: Write])[];
-  readonly #grouper: RowGrouper | undefined;
-  /** The conditions that can be branches of a union. */
-  readonly #sides: ReadonlyMap<Expression, Test>;
   readonly #kernels: Pick<Kernels, 'indexOf'>;
-  /** What the operators cost for each row, whatever its values are. */
-  readonly #rowSteps: number;
+  readonly #compiled: CompiledSelect;
+  readonly #parameters: readonly Value[];
+  readonly #view: RowView;
+  readonly #orderKeys: OrderKeys;
 
-  /** @param keys only rows with these keys exist for the statement; undefined = all */
+  /** @param keys only rows with these keys exist for the statement; undefined = all @param call from which `plan` was filled */
   constructor(
     plan: SelectPlan,
     keys?: readonly KeyInterval[],
     kernels: Pick<Kernels, 'indexOf'> = pureKernels,
+    call?: PreparedCall,
   ) {
     this.#plan = plan;
     this.#keys = keys;
     this.#kernels = kernels;
-    const compiler = new Compiler(this.#fields);
-    const isRows = plan.kind === 'rows';
-    const outputs = isRows
-      ? [...plan.items, ...plan.orderBy].map(({ expression }) => expression)
-      : listRowExpressions(plan);
-    this.#rowSteps =
-      OPERATOR_STEPS * countOperators(plan.where === undefined ? outputs : [plan.where, ...outputs]);
-    this.#where = plan.where === undefined ? () => true : compiler.test(plan.where);
-    // Nothing may be evaluated for a key that the caller cannot see.
-    this.#keyTests = listConjuncts(keys === undefined ? plan.where : undefined)
-      .filter(isFunctionOfKey)
-      .map((one) => compiler.test(one));
-    const sides = listAlternatives(plan.where).flat();
-    this.#sides = new Map(sides.map((side) => [side, compiler.test(side)]));
-    this.#orderKeys = new OrderKeys(compiler, isRows ? plan.orderBy : []);
-    this.#columns = isRows ? compileColumns(plan.items, this.#fields) : [];
-    this.#grouper = isRows ? undefined : new RowGrouper(plan, compiler);
-    // Created last, because compiling the expressions adds the fields.
-    this.#view = new RowView(this.#fields);
+    this.#compiled = compileSelect(plan, keys !== undefined, call);
+    this.#parameters = call?.values ?? [];
+    this.#view = this.#compiled.view;
+    this.#orderKeys = this.#compiled.orderKeys;
   }
 
   /** The access path that the statement would use. */
@@ -190,17 +159,31 @@ export class SelectRunner {
   }
 
   async #read(access: AccessPath, source: Source, request: PageRequest): Promise<Page> {
-    const { resume, after } = request;
     const budget = new ReadBudget(request.readsMax, request.readBytesMax);
+    try {
+      return await this.#readWithin(budget, access, source, request);
+    } finally {
+      this.#compiled.release(budget.steps);
+    }
+  }
+
+  async #readWithin(
+    budget: ReadBudget,
+    access: AccessPath,
+    source: Source,
+    request: PageRequest,
+  ): Promise<Page> {
+    const { resume, after } = request;
+    const { fields, where, keyTests, sides, rowSteps } = this.#compiled;
     const rawFilter = RawFilter.of(this.#plan.where, this.#kernels);
     const onlyCounts = countsAllRows(this.#plan) && this.#keys === undefined && request.hidden === undefined;
     const reader = new RowReader(
       source,
-      this.#fields,
+      fields,
       this.#view,
       budget,
-      (side) => this.#sides.get(side) as Test,
-      { rawFilter, recorder: request.recorder, onlyCounts, keyTests: this.#keyTests },
+      (side) => sides[listAlternatives(this.#plan.where).flat().indexOf(side)],
+      { rawFilter, recorder: request.recorder, onlyCounts, keyTests, parameters: this.#parameters },
     );
     const isByKey = isInKeyOrder(this.#plan);
     const hidden = new Set(request.hidden?.map((key) => keyText(key)));
@@ -209,8 +192,8 @@ export class SelectRunner {
       const visitMatch: Visit = () => {
         if (!this.#isVisible() || (hidden.size > 0 && hidden.has(keyText(this.#view.row.key)))) return 'next';
         warning ??= this.#view.findWarning();
-        budget.steps += this.#rowSteps;
-        return this.#where(this.#view) === true ? visit() : 'next';
+        budget.steps += rowSteps;
+        return where(this.#view) === true ? visit() : 'next';
       };
       if (!isByKey) return reader.read(access, resume?.position ?? this.#seek(access, after), visitMatch);
       const scan = (): ReturnType<typeof keyAccess> => keyAccess(toWanted(this.#plan, this.#keys));
@@ -243,7 +226,7 @@ export class SelectRunner {
     read: (visit: Visit) => Promise<Position | undefined>,
   ): Promise<Found> {
     const view = this.#view;
-    const grouper = this.#grouper as RowGrouper;
+    const grouper = this.#compiled.grouper as RowGrouper;
     const groups = new Groups(plan.aggregates, view.budget);
     // Only the wanted order of MIN or MAX makes a path of groups sorted.
     const extreme = access.kind === 'index' && access.order.sortedItems > 0 ? findExtreme(plan) : undefined;
@@ -333,7 +316,7 @@ export class SelectRunner {
   }
 
   #text(): string {
-    return objectText(this.#columns, this.#view);
+    return objectText(this.#compiled.columns, this.#view);
   }
 }
 
@@ -344,40 +327,6 @@ function countsAllRows(plan: SelectPlan): boolean {
     plan.groupBy.length === 0 &&
     plan.aggregates.every(({ operand, distinct }) => operand === undefined && !distinct)
   );
-}
-
-function countOperators(expressions: readonly Expression[]): number {
-  return expressions.reduce(
-    (sum, one) => sum + (one.kind === 'literal' ? 0 : 1 + countOperators(listOperands(one))),
-    0,
-  );
-}
-
-/** A missing value is omitted. @throws CostError */
-export function objectText(
-  columns: readonly (readonly [name: string, write: Write])[],
-  view: RowView,
-): string {
-  let text = '';
-  for (const [name, write] of columns) {
-    const value = write(view);
-    if (value !== undefined) text += `${text === '' ? '' : ','}${name}:${value}`;
-    if (text.length > ROW_CHARS_MAX) {
-      throw new CostError(`a row of the result has more than ${ROW_CHARS_MAX} characters: select less of it`);
-    }
-  }
-  return `{${text}}`;
-}
-
-export function compileColumns(
-  items: readonly SelectItem[],
-  fields: FieldList,
-): readonly (readonly [name: string, write: Write])[] {
-  const compiler = new Compiler(fields);
-  return items.map(({ name, expression, isAssigned }) => [
-    JSON.stringify(name),
-    isAssigned === true ? compileAssignment(expression, fields) : compiler.json(expression),
-  ]);
 }
 
 /** Whether the rows of a statement are returned in the order of their keys, because it names no other. */
@@ -454,14 +403,4 @@ function adviceFor({ orderBy }: RowsPlan): string {
   return fields.includes(undefined)
     ? 'sort by fields that have an index'
     : `make an index on ${fields.join(', ')}`;
-}
-
-/** Whether a condition calls a function and needs nothing of a row but its key. The planner handles plain comparisons of keys. */
-function isFunctionOfKey(condition: Expression): boolean {
-  const needsRow = (part: Expression): boolean =>
-    part.kind === 'path' || part.kind === 'variable' || (part.kind === 'column' && part.name !== '_key');
-  return (
-    findExpression(condition, needsRow) === undefined &&
-    findExpression(condition, ({ kind }) => kind === 'call') !== undefined
-  );
 }

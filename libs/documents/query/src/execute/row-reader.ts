@@ -1,4 +1,4 @@
-import type { Expression, FieldList, Row, RowView, Test } from '@holdfast/expression';
+import type { Expression, FieldList, Row, RowView, Test, Value } from '@holdfast/expression';
 import {
   entriesWithPrefix,
   EntryMaker,
@@ -109,6 +109,7 @@ export class RowReader {
   readonly #getTest: (condition: Expression) => Test;
   readonly #rawFilter: RawFilter | undefined;
   readonly #keyTests: readonly Test[];
+  readonly #parameters: readonly Value[];
   readonly #recorder: SpanRecorder | undefined;
   /** Rows can be tallied instead of visited. */
   readonly #onlyCounts: boolean;
@@ -128,7 +129,10 @@ export class RowReader {
       recorder,
       onlyCounts = false,
       keyTests = [],
+      parameters = [],
     }: {
+      /** For the view, which other calls can use between two rows. */
+      readonly parameters?: readonly Value[];
       readonly onlyCounts?: boolean;
       /** Parts of the condition that are tested on an entry of an index, before its row is read. */
       readonly keyTests?: readonly Test[];
@@ -138,6 +142,7 @@ export class RowReader {
   ) {
     this.#recorder = recorder;
     this.#keyTests = keyTests;
+    this.#parameters = parameters;
     this.#onlyCounts = onlyCounts;
     this.#source = source;
     this.#fields = fields;
@@ -177,6 +182,7 @@ export class RowReader {
   /** Processes a row, or the fields that the view has, and reports the work to the source, also if it exceeds its limit. */
   #process(row: Row | undefined, visit: Visit): ReturnType<Visit> {
     try {
+      this.#view.parameters = this.#parameters;
       if (row !== undefined) this.#view.load(row);
       return visit();
     } finally {

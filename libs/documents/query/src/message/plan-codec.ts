@@ -5,15 +5,19 @@ import {
   FLAG,
   fromProgramJson,
   listOf,
+  literal,
   oneOf,
   optional,
   ORDER,
+  type Placeholder,
   ProgramError,
   recordOf,
   TEXT,
   toProgramJson,
+  type Value,
   variantOf,
 } from '@holdfast/expression';
+import { base64Url, pureKernels, utf8 } from '@holdfast/io';
 import { QueryRequestError } from '../bind/bindings.ts';
 import type { SelectItem } from '../language/ast.ts';
 import type { GroupsPlan, RowsPlan, SelectPlan } from '../plan/select-plan.ts';
@@ -63,9 +67,45 @@ export function encodePlan(plan: SelectPlan): unknown {
 
 /** @throws QueryRequestError, CostError */
 export function decodePlan(json: unknown): SelectPlan {
+  const { plan, placeholders } = decodeGenericPlan(json);
+  if (placeholders.length > 0)
+    throw new QueryRequestError('a program with placeholders needs a digest and values');
+  return plan;
+}
+
+/** @throws QueryRequestError, CostError */
+export function decodeGenericPlan(json: unknown): {
+  readonly plan: SelectPlan;
+  readonly placeholders: readonly Required<Placeholder>[];
+} {
+  const { body, steps, placeholders } = asRequest(() => fromProgramJson(PLAN, json));
+  return { plan: { ...body, steps }, placeholders };
+}
+
+/** @param text the JSON of a program */
+export function toProgramDigest(text: string): string {
+  return base64Url(pureKernels.sha256(utf8(text)));
+}
+
+/** The values of placeholders are a program that is a list of literals. */
+export function encodeValues(values: readonly Value[]): unknown {
+  return toProgramJson(
+    EXPRESSIONS,
+    values.map((value) => literal(0, value)),
+  );
+}
+
+/** @throws QueryRequestError, CostError */
+export function decodeValues(json: unknown): readonly Value[] {
+  return asRequest(() => fromProgramJson(EXPRESSIONS, json)).body.map((one) => {
+    if (one.kind === 'literal' && one.placeholder === undefined) return one.value;
+    throw new QueryRequestError('the value of a placeholder is a literal');
+  });
+}
+
+function asRequest<T>(decode: () => T): T {
   try {
-    const { body, steps } = fromProgramJson(PLAN, json);
-    return { ...body, steps };
+    return decode();
   } catch (error) {
     throw error instanceof ProgramError ? new QueryRequestError(error.message) : error;
   }

@@ -2,11 +2,15 @@ import { decodeUtf8, type KeyInterval, keyText, utf8 } from '@holdfast/io';
 import { QueryRequestError } from '../bind/bindings.ts';
 import type { ResumePoint } from '../execute/page.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
-import { decodePlan, encodePlan } from './plan-codec.ts';
+import type { PreparedCall } from '../prepare/prepared-select.ts';
+import { decodePlan, decodeValues, encodePlan, encodeValues, toProgramDigest } from './plan-codec.ts';
+import type { ProgramCache } from './program-cache.ts';
 
 /** A statement as it is sent to the ranges. */
 export interface SentStatement {
   readonly plan: SelectPlan;
+  /** From which `plan` was filled, if it was. */
+  readonly call?: PreparedCall | undefined;
   /** Only rows with these keys exist for the statement; undefined = all. */
   readonly keys: readonly KeyInterval[] | undefined;
 }
@@ -53,13 +57,32 @@ export type QueryRequest =
 
 const SPANS_MAX = 4096;
 
-export function encodeQueryRequest(request: QueryRequest): Uint8Array {
+export interface EncodingOptions {
+  /** Whose share of the caches of the nodes a program takes. */
+  readonly tenant?: number | undefined;
+  /** A node has not known the digest. */
+  readonly needsProgram?: boolean;
+}
+
+export function encodeQueryRequest(request: QueryRequest, options: EncodingOptions = {}): Uint8Array {
+  const json = requestToJson(request);
   return utf8(
-    JSON.stringify({
-      ...requestToJson(request),
-      plan: 'plan' in request ? encodePlan(request.plan) : undefined,
-    }),
+    JSON.stringify(
+      'plan' in request ? { ...json, call: undefined, ...encodeProgram(request, options) } : json,
+    ),
   );
+}
+
+/** Many statements run only once, so the nodes are asked to keep a program from its second request on. */
+function encodeProgram(
+  { plan, call }: SentStatement,
+  { tenant, needsProgram = false }: EncodingOptions,
+): object {
+  if (call === undefined || call.prepared.requests++ === 0) return { plan: encodePlan(plan) };
+  const { prepared, values } = call;
+  const program = needsProgram || prepared.digest === undefined ? encodePlan(prepared.plan) : undefined;
+  prepared.digest ??= toProgramDigest(JSON.stringify(program));
+  return { plan: program, digest: prepared.digest, tenant, values: encodeValues(values) };
 }
 
 const JOINT_HEAD = utf8('{"kind":"pages"');
@@ -111,19 +134,26 @@ export function jsonOfResume(resume: ResumePoint | undefined): object | undefine
   return { access, position: { ...position, key: keyText(position.key) } };
 }
 
-/** @throws QueryRequestError for invalid bytes, and CostError; nothing from a connection is trusted */
-export function decodeQueryRequest(bytes: Uint8Array): QueryRequest {
+/**
+ * Returns undefined for a digest without a known program. The response is then empty.
+ *
+ * @throws QueryRequestError for invalid bytes, and CostError; nothing from a connection is trusted
+ */
+export function decodeQueryRequest(bytes: Uint8Array, programs: ProgramCache): QueryRequest | undefined {
   const json = parseObject(decodeUtf8(bytes));
-  switch (json['kind']) {
-    case 'probe':
-    case 'schema':
-      return { kind: json['kind'] };
+  const { kind } = json;
+  if (kind === 'probe' || kind === 'schema') return { kind };
+  if (kind !== 'plan' && kind !== 'pages' && kind !== 'page')
+    throw new QueryRequestError('a request of an unknown kind');
+  const statement = parseStatement(json, programs);
+  if (statement === undefined) return undefined;
+  switch (kind) {
     case 'plan':
-      return { kind: 'plan', ...parseStatement(json) };
+      return { kind: 'plan', ...statement };
     case 'pages':
       return {
         kind: 'pages',
-        ...parseStatement(json),
+        ...statement,
         after: json['after'] === undefined ? undefined : parseBytes(json['after']),
         rowsMax: json['rowsMax'] === undefined ? Number.POSITIVE_INFINITY : parseNumber(json['rowsMax']),
         ...(json['wantsAll'] === true && { wantsAll: true }),
@@ -136,7 +166,7 @@ export function decodeQueryRequest(bytes: Uint8Array): QueryRequest {
     case 'page':
       return {
         kind: 'page',
-        ...parseStatement(json),
+        ...statement,
         after: json['after'] === undefined ? undefined : parseBytes(json['after']),
         resume: json['resume'] === undefined ? undefined : parseResume(json['resume']),
         rowsMax: json['rowsMax'] === undefined ? Number.POSITIVE_INFINITY : parseNumber(json['rowsMax']),
@@ -145,18 +175,25 @@ export function decodeQueryRequest(bytes: Uint8Array): QueryRequest {
         explain: json['explain'] === true,
         ...(json['hidden'] !== undefined && { hidden: parseList(json['hidden'], SPANS_MAX).map(parseBytes) }),
       };
-    default:
-      throw new QueryRequestError('a request of an unknown kind');
   }
 }
 
 type Json = Readonly<Record<string, unknown>>;
 
-function parseStatement({ plan, keys }: Json): SentStatement {
-  return {
-    plan: decodePlan(plan),
-    keys: keys === undefined ? undefined : parseList(keys, SPANS_MAX).map(parseSpan),
-  };
+function parseStatement(
+  { plan, digest, tenant = 0, values, keys }: Json,
+  programs: ProgramCache,
+): SentStatement | undefined {
+  const filled =
+    digest === undefined
+      ? { plan: decodePlan(plan) }
+      : programs.fill(parseNumber(tenant), parseText(digest), plan, decodeValues(values));
+  return (
+    filled && {
+      ...filled,
+      keys: keys === undefined ? undefined : parseList(keys, SPANS_MAX).map(parseSpan),
+    }
+  );
 }
 
 export function parseSpan(json: unknown): KeyInterval {

@@ -47,6 +47,11 @@ export function explainKeyWrite(keys: number, where: Expression | undefined): Pl
     : { ...step, from: [{ step: 'filter', detail: formatExpression(where) }] };
 }
 
+/** Describes a statement that reads the rows that it names with gets. @param isInOrder it sorts by nothing but the keys */
+export function explainGets(plan: SelectPlan, keys: number, isInOrder: boolean): PlanStep {
+  return explainAbove(plan, { step: 'get', detail: keys === 1 ? '1 key' : `${keys} keys` }, isInOrder);
+}
+
 /** @param found the number of its rows, for EXPLAIN ANALYZE */
 export function explainGlobalIndex(index: GlobalIndex, found?: number): PlanStep {
   const step = {

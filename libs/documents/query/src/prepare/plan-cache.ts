@@ -12,6 +12,7 @@ import { QueryError } from '../language/query-error.ts';
 import { TEXT_STEPS } from '../language/token-stream.ts';
 import { BindingTrace } from './binding-trace.ts';
 import { FairCache } from './fair-cache.ts';
+import { type PreparedCall, PreparedSelect } from './prepared-select.ts';
 import { Template } from './template.ts';
 
 /** Limits for the statements of all tenants of a gateway or client. */
@@ -31,11 +32,14 @@ const CHAR_BYTES = 64;
 /** The plan of one call, and what the binder has found out about its fields. */
 export interface FilledPlan extends Omit<BoundStatement, 'statement'> {
   readonly planned: PlannedStatement;
+  /** For a SELECT. */
+  readonly call: PreparedCall | undefined;
 }
 
 interface GenericPlan extends Omit<BoundStatement, 'statement'> {
   readonly trace: BindingTrace;
   readonly template: Template<PlannedStatement>;
+  readonly prepared: PreparedSelect | undefined;
   readonly bytes: number;
 }
 
@@ -47,11 +51,13 @@ export interface PlanCounters {
   prepared: number;
   /** Calls that have used the plan of an earlier one. */
   reused: number;
+  /** Cached plans whose expressions have been compiled. */
+  compiled: number;
 }
 
 /** The statements of recent calls, by tenant and text (ADR 0142). It has nothing that depends on rights. */
 export class PlanCache {
-  readonly counters: PlanCounters = { prepared: 0, reused: 0 };
+  readonly counters: PlanCounters = { prepared: 0, reused: 0, compiled: 0 };
   readonly #statements = new FairCache<CachedStatement>(CACHE_LIMITS);
 
   find(tenant: number, text: string): CachedStatement | undefined {
@@ -66,6 +72,7 @@ export class PlanCache {
     const cached: CachedStatement = new CachedStatement(parsed, this.counters, (bytes) =>
       this.#statements.set(tenant, text, cached, CHAR_BYTES * text.length + bytes),
     );
+    this.#statements.set(tenant, text, cached, CHAR_BYTES * text.length);
     return cached;
   }
 }
@@ -120,7 +127,9 @@ export class CachedStatement {
       const bytes = steps + trace.bytes + CHAR_BYTES * text.length + 4 * chars;
       if (bytes > PLAN_BYTES_MAX) return undefined;
       const template = new Template(new Template(planned).map((traced) => trace.settle(traced)));
-      return { trace, template, fields, times, bytes };
+      const prepared =
+        planned.kind === 'select' ? new PreparedSelect(template.body.plan, this.#counters) : undefined;
+      return { trace, template, prepared, fields, times, bytes };
     } catch (error) {
       // A placeholder costs as much as its largest value, so the call itself may be within the limits.
       if (error instanceof CostError) pacing.charge(STEPS_MAX);
@@ -131,12 +140,19 @@ export class CachedStatement {
 }
 
 function fill(
-  { trace, template, fields, times }: GenericPlan,
+  { trace, template, prepared, fields, times }: GenericPlan,
   bindings: CallBindings,
   chars: number,
   pacing: Pacing,
 ): FilledPlan | undefined {
   pacing.charge(chars);
   const values = trace.replay(bindings, bindings.types, pacing);
-  return values && { planned: completePlan(template.fill(values)), fields, times };
+  return (
+    values && {
+      planned: completePlan(template.fill(values)),
+      call: prepared && { prepared, values },
+      fields,
+      times,
+    }
+  );
 }

@@ -3,8 +3,8 @@ import { Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
 import { parsePath } from '@holdfast/index';
 import { scaled } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
-import { MemorySource } from '../../testing/memory-source.ts';
-import { makeRow, runQuery } from '../../testing/run-query.ts';
+import { MemoryCluster } from '../../testing/memory-cluster.ts';
+import { makeRow } from '../../testing/run-query.ts';
 
 /**
  * Compares results with SQLite's JSON functions, for data and queries that both engines define in the same way: each
@@ -67,7 +67,14 @@ function randomCondition(random: Prng, depth = 0): string {
 }
 
 function randomStatement(random: Prng): string {
-  const where = ` FROM k WHERE ${randomCondition(random)}`;
+  const key = (): string => `'k${randomInteger(random, 8, 62)}'`;
+  const named = randomPick(random, [
+    '',
+    '',
+    `_key = ${key()} AND `,
+    `_key IN (${key()}, ${key()}, ${key()}) AND `,
+  ]);
+  const where = ` FROM k WHERE ${named}${randomCondition(random)}`;
   if (randomChance(random, 0.2)) {
     const filter = `FILTER (WHERE ${randomCondition(random)})`;
     return `SELECT DISTINCT @t t, COUNT(*) ${filter} many, SUM(@m) ${filter} total${where} GROUP BY 1, @s ORDER BY 2 DESC, 1, 3`;
@@ -97,18 +104,24 @@ it('answers as SQLite does', async () => {
     const insert = sqlite.prepare('INSERT INTO k VALUES (?, ?)');
     for (const [key, document] of documents) insert.run(key, JSON.stringify(document));
     const indexes = (['n', 's'] as const).map((field) => [{ path: parsePath(field), descending: false }]);
-    const source = new MemorySource(
-      documents.map(([key, document]) => makeRow(key, document)),
-      indexes,
-    );
+    const cluster = new MemoryCluster();
+    cluster.readsMax = 20;
+    cluster.keyspaces.set('k', { rows: documents.map(([key, document]) => makeRow(key, document)), indexes });
     for (let i = 0; i < 25; i++) {
       const statement = randomStatement(random);
       const theirs = sqlite.prepare(statement.replaceAll(/@(\w)/g, "(document ->> '$.$1')")).all();
-      const ours = await runQuery(statement.replaceAll('@', ''), [source], [], 20);
+      const parameters: string[] = [];
+      // A number in GROUP BY or ORDER BY names a column, and a parameter does not.
+      const text = statement.replaceAll(
+        /'([^']*)'|(?<=[=<>] )\d+/g,
+        (number, string?: string) =>
+          `$${parameters.push(string === undefined ? number : JSON.stringify(string))}`,
+      );
+      const ours = await cluster.all(text.replaceAll('@', ''), { parameters });
       // A missing field is omitted by Holdfast, and null in SQLite.
       const expected = theirs.map((row) => withoutNulls(row));
       expect(
-        ours.map((row) => withoutNulls(JSON.parse(row) as object)),
+        ours.map((row) => withoutNulls(row)),
         `seed ${seed}: ${statement}`,
       ).toEqual(expected);
     }

@@ -246,9 +246,9 @@ export class DataCall implements Work, AnsweredCall {
     this.#answered(op);
   }
 
-  absent(op: number, served: Consistency, stalenessMs: number, flags: number): void {
+  absent(op: number, served: Consistency, stalenessMs: number, flags: number, context?: Uint8Array): void {
     if (this.#states[op] === ANSWERED) return;
-    this.#open().absent(op, 0, served, stalenessMs, flags);
+    this.#open().absent(op, 0, served, stalenessMs, flags, context);
     this.#answered(op);
   }
 

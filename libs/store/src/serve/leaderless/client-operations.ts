@@ -75,7 +75,7 @@ export class ClientOperations {
   /** Starts an operation. Its response comes later. */
   execute(call: DataCall, op: number, keyspace: LeaderlessKeyspace): void {
     const kind = call.reader.kind(op);
-    if (kind === OpKind.query) {
+    if (kind === OpKind.query || (kind === OpKind.get && call.reader.pinned(op))) {
       call.refuse(op, 'HF_UNSUPPORTED', { detail: 'a leaderless keyspace has no queries' });
       return;
     }

@@ -79,7 +79,7 @@ export class MultiRangePages {
   ) {
     this.#host = host;
     this.#query = query;
-    this.#runner = new SelectRunner(plan, query.keys, host.kernels);
+    this.#runner = new SelectRunner(plan, query.keys, host.kernels, query.call);
     this.#keyspace = keyspace;
     this.#rows = rows;
   }

@@ -8,6 +8,7 @@ import {
   encodePageAnswer,
   explainPlan,
   IndexNotReadyError,
+  ProgramCache,
   QueryError,
   type QueryRequest,
   QueryRequestError,
@@ -65,6 +66,7 @@ export class QueryExecutor {
   /** Usually, all ranges of a node get the same request in one frame. */
   #last: { readonly bytes: Uint8Array; readonly request: QueryRequest } | undefined;
 
+  readonly #programs = new ProgramCache();
   readonly #jointHost: JointHost;
 
   readonly #ranges: Pick<Ranges, 'get'>;
@@ -112,7 +114,8 @@ export class QueryExecutor {
     const requested = { start: reader.key(op).slice(), end: reader.endKey(op).slice() };
     const read = this.#read(reader.value(op));
     const request = read instanceof Promise ? await read : read;
-    switch (request.kind) {
+    switch (request?.kind) {
+      case undefined:
       case 'probe':
         return EMPTY_BYTES;
       case 'schema': {
@@ -138,14 +141,15 @@ export class QueryExecutor {
     this.#turns.charge(steps);
   }
 
-  #read(view: Uint8Array): QueryRequest | Promise<QueryRequest> {
+  #read(view: Uint8Array): QueryRequest | undefined | Promise<QueryRequest | undefined> {
     if (this.#last !== undefined && equalBytes(this.#last.bytes, view)) return this.#last.request;
     const bytes = view.slice();
     const steps = PROGRAM_BYTE_STEPS * bytes.length;
-    const decode = (): QueryRequest => {
+    const decode = (): QueryRequest | undefined => {
       if (steps >= SHARED_STEPS_MIN) this.#turns.charge(steps);
-      this.#last = { bytes, request: decodeQueryRequest(bytes) };
-      return this.#last.request;
+      const request = decodeQueryRequest(bytes, this.#programs);
+      this.#last = request && { bytes, request };
+      return request;
     };
     // One frame can have many long statements.
     return steps >= SHARED_STEPS_MIN && this.#turns.isOver ? this.#turns.wait().then(decode) : decode();
@@ -165,7 +169,7 @@ export class QueryExecutor {
     const known = await this.#statistics.environment(replica, keyspace, view.revision);
     const environment = space === undefined ? { ...known, indexes: [] } : known;
     if (plan.steps >= SHARED_STEPS_MIN) await this.#beginCompiling(plan);
-    const runner = new SelectRunner(plan, request.keys, this.#host.kernels);
+    const runner = new SelectRunner(plan, request.keys, this.#host.kernels, request.call);
     const hasEstimates = request.keys === undefined;
     if (request.kind === 'plan') {
       const later = descriptor.indexes

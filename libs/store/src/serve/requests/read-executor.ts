@@ -1,4 +1,4 @@
-import { asError, EMPTY_BYTES, type RangeId, AdmissionQueue } from '@holdfast/io';
+import { asError, EMPTY_BYTES, type RangeId, AdmissionQueue, toDataView, writeU53 } from '@holdfast/io';
 import { READS_MIN, type Tree, type ValueView } from '@holdfast/lsm';
 import { isMultiRangeRequest } from '@holdfast/query';
 import { Pacer } from '@holdfast/expression';
@@ -62,6 +62,10 @@ const SCAN_LIMITS = { slots: 32, startsPerTurn: 32 };
 const PAGE_LIMITS = { slots: 8, startsPerTurn: 64 };
 /** Verifications, compactions and estimates of sizes have slots of their own, so they neither starve nor keep statements waiting. */
 const MAINTENANCE_LIMITS = { slots: 8, startsPerTurn: 8 };
+
+/** Reused, because each response copies it at once. */
+const SNAPSHOT = new Uint8Array(8);
+const SNAPSHOT_VIEW = toDataView(SNAPSHOT);
 
 type ReadContext = Pick<
   NodeContext,
@@ -275,7 +279,7 @@ export class ReadExecutor implements ReadServer {
     // For a backup, the tree keeps old versions regardless of the retention. It must not continue across a recovery.
     const horizon = isExported
       ? Math.max(this.#context.tree.horizon, this.#retention.recoveredAt)
-      : isEvaluated(reader.kind(op))
+      : isEvaluated(reader.kind(op)) || isPinnedGet(call, op)
         ? this.#retention.horizon(reader.keyspaceId(op))
         : this.#retention.rowHorizon(reader.keyspaceId(op));
     const after = isExported ? (readExportedVersions(reader.value(op))?.after ?? 0) : 0;
@@ -397,8 +401,9 @@ export class ReadExecutor implements ReadServer {
     version: ValueView | undefined,
   ): Promise<void> | undefined {
     const { served, stalenessMs, nowMs, flags } = view;
+    const snapshot = encodeSnapshot(call, op, view);
     if (version === undefined) {
-      call.absent(op, served, stalenessMs, flags);
+      call.absent(op, served, stalenessMs, flags, snapshot);
       return undefined;
     }
     const { revision } = version;
@@ -412,7 +417,7 @@ export class ReadExecutor implements ReadServer {
     }
     const { length } = part.value;
     if (length >= LARGE_VALUE_BYTES && !this.#hasTurn(call, op, replica, view, length)) return undefined;
-    call.found(op, revision, part, served, stalenessMs, flags);
+    call.found(op, revision, part, served, stalenessMs, flags, snapshot);
     return undefined;
   }
 
@@ -420,10 +425,11 @@ export class ReadExecutor implements ReadServer {
     call: DataCall,
     op: number,
     replica: Replica,
-    { served, stalenessMs, flags }: ReadView,
+    view: ReadView,
     due: DueVersion,
   ): Promise<void> | undefined {
-    const absent = (): void => call.absent(op, served, stalenessMs, flags);
+    const { served, stalenessMs, flags } = view;
+    const absent = (): void => call.absent(op, served, stalenessMs, flags, encodeSnapshot(call, op, view));
     if (this.#expired.isHidden(replica, served, due.dueMs)) {
       absent();
       return undefined;
@@ -575,6 +581,17 @@ export class ReadExecutor implements ReadServer {
   monotonicMs(): number {
     return this.#context.clock.monotonicMs();
   }
+}
+
+function isPinnedGet({ reader }: DataCall, op: number): boolean {
+  return reader.pinned(op) && reader.kind(op) === OpKind.get;
+}
+
+/** The context of the response to a pinned get; undefined for other reads. */
+function encodeSnapshot(call: DataCall, op: number, { revision }: ReadView): Uint8Array | undefined {
+  if (revision === 0 || !isPinnedGet(call, op)) return undefined;
+  writeU53(SNAPSHOT_VIEW, 0, revision);
+  return SNAPSHOT;
 }
 
 /** The part of a stored value that this kind of read returns, as a view. Undefined for a record that no longer counts. */

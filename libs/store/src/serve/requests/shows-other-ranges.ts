@@ -1,6 +1,6 @@
 import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { compareBytes, EMPTY_BYTES } from '@holdfast/io';
-import type { DataRequestReader } from '@holdfast/wire';
+import { type DataRequestReader, OpKind } from '@holdfast/wire';
 import type { Replica } from '../../range/replica.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 import { blockerOfRead } from './lock-wait.ts';
@@ -22,6 +22,7 @@ export function showsOtherRanges(reader: DataRequestReader, op: number, replica:
  * there by itself counts too.
  */
 export function reachesNextRange(reader: DataRequestReader, op: number, replica: Replica): boolean {
+  if (reader.kind(op) === OpKind.get) return false;
   const keyspace = reader.keyspaceId(op);
   const { start, end } = replica.descriptor;
   const first = dataKey(keyspace, EMPTY_BYTES);

@@ -1,6 +1,7 @@
 import { EMPTY_BYTES, type KeyspaceId, type RangeId, revision, utf8 } from '@holdfast/io';
 import {
   decodeQueryRequest,
+  ProgramCache,
   encodePageAnswer,
   QueryCoordinator,
   encodeStatementCursor,
@@ -9,6 +10,7 @@ import type { OpResult, RangePart, Transport } from '@holdfast/transport';
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../../testing/virtual-clock.ts';
 
+const programs = new ProgramCache();
 const COST = { entries: 0, rows: 0, bytes: 0, steps: 0 };
 
 /** Two ranges, divided at `b`. A page of the second one has as many rows as `rowsOf` returns, at most those that are requested. */
@@ -28,8 +30,8 @@ function rangesWith(keys: readonly string[], rowsOf: () => number): Transport {
     parts: (_keyspace, start, end) =>
       isFirst(start) ? [part(start, bound, 1), part(bound, end, 2)] : [part(start, end, 2)],
     submit({ key, endKey = EMPTY_BYTES, value = EMPTY_BYTES }, sink, tag) {
-      const question = decodeQueryRequest(value);
-      if (question.kind !== 'page') throw new Error(`the question is ${question.kind}`);
+      const question = decodeQueryRequest(value, programs);
+      if (question?.kind !== 'page') throw new Error(`the question is ${question?.kind}`);
       const { resume, rowsMax } = question;
       const isInFirst = isFirst(key);
       const after = String.fromCharCode(...(resume?.position.key ?? question.after ?? []));

@@ -83,6 +83,11 @@ export class OpResponse implements OpResult {
     return this.resumeKey === undefined ? this.#reader.resumeKey(this.#index) : EMPTY_BYTES;
   }
 
+  get snapshot(): Revision {
+    const { context } = this;
+    return (context.length === 8 ? readU53(toDataView(context), 0) : 0) as Revision;
+  }
+
   get count(): number {
     const { value } = this;
     return value.length === 8 ? readU53(toDataView(value), 0) : 0;

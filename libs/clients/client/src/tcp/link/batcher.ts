@@ -95,7 +95,16 @@ function encodeOp(builder: DataRequestBuilder, op: PendingOp): void {
   const id = keyspace;
   switch (kind) {
     case OpKind.get:
-      builder.get(route.rangeId, id, op.key, op.revision, op.deadlineMs, op.level, op.includesExpired);
+      builder.get(
+        route.rangeId,
+        id,
+        op.key,
+        op.revision,
+        op.deadlineMs,
+        op.level,
+        op.includesExpired,
+        op.pinned,
+      );
       break;
     case OpKind.getRevision:
       builder.getRevision(route.rangeId, id, op.key, op.revision, op.deadlineMs, op.level);

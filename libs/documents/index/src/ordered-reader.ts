@@ -47,16 +47,18 @@ export class OrderedReader {
    * complemented.
    */
   rowKey(descending: boolean): Uint8Array {
-    const written = this.#bytes.subarray(this.#at);
-    if (!descending) return written;
-    const key = new Uint8Array(written.length - 2);
+    const bytes = this.#bytes;
+    if (!descending) return bytes.subarray(this.#at);
+    const end = bytes.length - 2;
+    const key = new Uint8Array(Math.max(0, end - this.#at));
     let length = 0;
-    for (let i = 0; i < written.length - 2; i++) {
-      const byte = 0xff - written[i];
+    for (let i = this.#at; i < end; i++) {
+      const byte = 0xff - bytes[i];
       key[length++] = byte;
       if (byte === 0) i++;
     }
-    return key.subarray(0, length);
+    // A view of a short array moves it out of the heap, which costs more than all of the above.
+    return length === key.length ? key : key.slice(0, length);
   }
 
   #read(descending: boolean, wanted: boolean): string | undefined {

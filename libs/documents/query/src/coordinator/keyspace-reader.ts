@@ -120,7 +120,8 @@ export function createPause(scope: RequestScope, granted: readonly GrantedRows[]
  */
 export function readResultPage(
   scope: RequestScope,
-  result: Pick<PagedResult, 'plan' | 'read'> & {
+  result: Pick<PagedResult, 'read'> & {
+    readonly plan: SelectPlan;
     readonly pinned: PinnedBindings;
     readonly isAnalyzed: boolean;
   },
@@ -129,7 +130,8 @@ export function readResultPage(
 ): Promise<SelectPage> {
   const { runs, request } = scope;
   const rowsMax = choosePageRows(request);
-  if (runs === undefined || result.isAnalyzed) return result.read(cursor, rowsMax);
+  const fitsOnePage = cursor === undefined && (result.plan.limit ?? Number.POSITIVE_INFINITY) <= rowsMax;
+  if (runs === undefined || result.isAnalyzed || fitsOnePage) return result.read(cursor, rowsMax);
   const paged: PagedResult = {
     ...result,
     tenant: request.tenant,

@@ -11,7 +11,14 @@ import {
   type PinnedBindings,
   toPinnedTypes,
 } from '../bind/bindings.ts';
-import { findFieldError, NO_SCHEMA, type SchemaLookup, toFieldTypes } from '../bind/schema-catalog.ts';
+import {
+  findFieldError,
+  type KeyspaceSchema,
+  NO_SCHEMA,
+  type SchemaCatalog,
+  type SchemaLookup,
+  toFieldTypes,
+} from '../bind/schema-catalog.ts';
 import { type PlannedStatement, planStatement } from '../change/plan-statement.ts';
 import type { ParsedQuery, QueryBlock } from '../language/ast.ts';
 import { parseQuery } from '../language/parse-query.ts';
@@ -133,25 +140,24 @@ export async function bindCurrent(
   isLatest = false,
 ): Promise<PreparedStatement> {
   const { parsed, parameters } = request;
-  const schemaOf = await readSchemas(request, scope, isLatest);
+  const schemas = readSchemas(request, scope, isLatest);
+  const schemaOf = schemas instanceof Promise ? await schemas : schemas;
   const nowMs = scope.clock.wallMs();
   try {
-    const bound = await bindCall(request, { parameters, nowMs, types: toFieldTypes(schemaOf) }, pacing);
+    const binding = bindCall(request, { parameters, nowMs, types: toFieldTypes(schemaOf) }, pacing);
+    const bound = binding instanceof Promise ? await binding : binding;
     const { fields, times } = bound;
     // An earlier revision can have rows of an earlier schema.
     const isHistorical = (scope.request.revision ?? 0) !== 0 && scope.transaction === undefined;
     const error = isHistorical ? undefined : findFieldError(parsed.text, fields, schemaOf);
     if (error !== undefined) throw error;
-    const granted = new Map(
-      Array.from(request.granted, ([name, rows]) => [
-        name,
-        { ...rows, keyspaceId: schemaOf(name).keyspaceId },
-      ]),
-    );
-    const tables = parsed.keyspaces.flatMap((keyspace) => {
-      const { key } = schemaOf(keyspace);
-      return key === undefined ? [] : { keyspace, key: key.map(({ name, type }) => ({ name, type })) };
-    });
+    const granted = new Map<string, GrantedRows>();
+    const tables: NonNullable<PinnedBindings['tables']>[number][] = [];
+    for (const [keyspace, rows] of request.granted) {
+      const { keyspaceId, key } = schemaOf(keyspace);
+      granted.set(keyspace, { ...rows, keyspaceId });
+      if (key !== undefined) tables.push({ keyspace, key: key.map(({ name, type }) => ({ name, type })) });
+    }
     return { ...request, granted, bound, pinned: { nowMs, times, ...(tables.length > 0 && { tables }) } };
   } catch (error) {
     if (isLatest || !(await isSchemaError(error, request, pacing))) throw error;
@@ -174,20 +180,27 @@ export async function isSchemaError(
   );
 }
 
-async function readSchemas(
+/** It is no promise if all schemas are cached. */
+function readSchemas(
   { parsed, granted }: ParsedRequest,
   scope: RequestScope,
   isLatest: boolean,
-): Promise<SchemaLookup> {
+): SchemaLookup | Promise<SchemaLookup> {
   const { kind } = parsed.statement;
   const consistency = kind === 'select' || kind === 'join' ? scope.request.consistency : Consistency.strong;
-  const schemas = await Promise.all(
-    Array.from(granted.values(), async ({ keyspace, keys }) => {
-      const key = keys?.at(0)?.start.subarray(0, KEY_BYTES_MAX) ?? EMPTY_BYTES;
-      return scope.schemas?.get({ keyspace, key, consistency, isLatest, deadlineMs: remainingMs(scope) });
-    }),
-  );
-  return (keyspace) => schemas[parsed.keyspaces.indexOf(keyspace)] ?? NO_SCHEMA;
+  const found: ReturnType<SchemaCatalog['get']>[] = [];
+  for (const { keyspace, keys } of granted.values()) {
+    const key = keys?.at(0)?.start.subarray(0, KEY_BYTES_MAX) ?? EMPTY_BYTES;
+    const request = { keyspace, key, consistency, isLatest, deadlineMs: remainingMs(scope) };
+    found.push(scope.schemas?.get(request) ?? NO_SCHEMA);
+  }
+  const toLookup =
+    (schemas: readonly KeyspaceSchema[]): SchemaLookup =>
+    (keyspace) =>
+      schemas[parsed.keyspaces.indexOf(keyspace)] ?? NO_SCHEMA;
+  return found.every((schema): schema is KeyspaceSchema => !(schema instanceof Promise))
+    ? toLookup(found)
+    : Promise.all(found.map(async (schema) => schema)).then(toLookup);
 }
 
 /** Binding cannot pause, so it gets a turn of its own after other long work. @throws QueryError, CostError */

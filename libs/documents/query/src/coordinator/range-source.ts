@@ -142,7 +142,11 @@ export class RangeSource implements Place {
 
   async page(request: PlaceRequest): Promise<PlacePage> {
     this.#log.asks(request);
-    const answer = await (this.#first ?? this.#ask(request));
+    return this.accept(await (this.#first ?? this.#ask(request)));
+  }
+
+  /** Takes the response to its next request. */
+  accept(answer: PlaceAnswer): PlacePage {
     this.#first = undefined;
     this.#sendCombined = undefined;
     this.#log.answered(this, answer);

@@ -17,7 +17,7 @@ import {
   type Pause,
   PausedError,
 } from './group-checkpoint.ts';
-import type { PlaceLog, RangeSource } from './range-source.ts';
+import type { PlaceAnswer, PlaceLog, RangeSource } from './range-source.ts';
 import type { ResultPosition } from './statement-cursor.ts';
 import { measureRow, type ReadAhead, RunSorter } from '../execute/run-sorter.ts';
 
@@ -125,6 +125,25 @@ export class ResultPage implements PlaceLog {
     // A first page that covers the LIMIT is the last one too, unless its rows are large.
     const mayHaveMore = this.#given > 0 ? limit > 0 : limit < this.#limit;
     return this.#resources.ahead !== undefined && kind === 'rows' && offset === 0 && mayHaveMore;
+  }
+
+  /** The result, if the first page of its only place has all of it and so nothing has to be merged. Otherwise call {@link read}. */
+  takeWhole(place: RangeSource, first: PlaceAnswer): Omit<SelectPage, 'plan'> | undefined {
+    const { kind, offset, limit: pageRows = 0 } = this.plan;
+    if (kind !== 'rows' || !first.isSorted || this.#after !== undefined || pageRows === 0) return undefined;
+    const rows = first.rows.slice(offset, offset + pageRows);
+    const isOver =
+      this.#given + rows.length >= this.#limit || (first.resume === undefined && rows.length < pageRows);
+    if (!isOver || rows.reduce((sum, row) => sum + sizeOfRow(row), 0) >= RESULT_CHARS_ENOUGH)
+      return undefined;
+    place.accept(first);
+    return {
+      rows: rows.map(({ text }) => text),
+      orders: rows.map(({ order }) => order),
+      revision: first.revision,
+      reads: Math.floor(this.#reads),
+      position: undefined,
+    };
   }
 
   /** @param places those of {@link progress}, if there is one @param own see `gather` */

@@ -34,6 +34,8 @@ const TRIES_MAX = 32;
 interface Places {
   readonly all: readonly RangeSource[];
   readonly revision: number;
+  /** The first page of the only place, if it has been read. */
+  readonly only?: PlaceAnswer;
 }
 
 /**
@@ -73,8 +75,11 @@ export class SelectRun {
           ? { all: unread, revision: at }
           : await this.#places(cursor?.after, at, limit + offset, page);
         at = places.revision;
+        const own = this.#asking.transaction?.own?.(at);
+        const whole =
+          own === undefined && places.only ? page.takeWhole(places.all[0], places.only) : undefined;
         return {
-          ...(await page.read(places.all, at, this.#asking.transaction?.own?.(at))),
+          ...(whole ?? (await page.read(places.all, at, own))),
           plan: this.#asking.explain ? page.explain() : undefined,
         };
       } catch (error) {
@@ -99,13 +104,14 @@ export class SelectRun {
     const request = { after, resume: undefined, rowsMax, ...(log.sortsAhead && { wantsAll: true }) };
     const begun = await this.#everywhere(whole, request, log);
     if (begun !== undefined) return begun;
-    const { next, ...first } = await requestPage(this.#at(0), whole, request);
+    const answer = await requestPage(this.#at(0), whole, request);
+    const { next } = answer;
+    const first = next === undefined ? answer : { ...answer, next: undefined };
     const span = { start: whole.start, end: next ?? whole.end };
-    const place = new RangeSource(this.#at(first.revision), span, log, {
-      first: { ...first, next: undefined },
-    });
-    const rest = next && (await this.#placesIn({ start: next, end: whole.end }, first.revision, log));
-    return { all: [place, ...(rest ?? [])], revision: first.revision };
+    const place = new RangeSource(this.#at(first.revision), span, log, { first });
+    if (next === undefined) return { all: [place], revision: first.revision, only: first };
+    const rest = await this.#placesIn({ start: next, end: whole.end }, first.revision, log);
+    return { all: [place, ...rest], revision: first.revision };
   }
 
   /** One place for each range that the client knows in the interval. */

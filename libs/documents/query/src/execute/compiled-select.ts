@@ -13,7 +13,7 @@ import {
 } from '@holdfast/expression';
 import type { SelectItem } from '../language/ast.ts';
 import { listAlternatives } from '../plan/access-path.ts';
-import { listRowExpressions, type SelectPlan } from '../plan/select-plan.ts';
+import { fieldsUsed, listRowExpressions, type SelectPlan } from '../plan/select-plan.ts';
 import { OrderKeys } from './order-keys.ts';
 import { ROW_CHARS_MAX } from './result-size.ts';
 import { RowGrouper } from './row-grouper.ts';
@@ -38,6 +38,8 @@ export class CompiledSelect {
   readonly orderKeys: OrderKeys;
   readonly columns: ReturnType<typeof compileColumns>;
   readonly grouper: RowGrouper | undefined;
+  /** See `Wanted.fields`. */
+  readonly usedFields: ReadonlySet<string> | undefined;
   /** What the operators cost for each row, whatever its values are. */
   readonly rowSteps: number;
   readonly #onGrown: (() => void) | undefined;
@@ -53,8 +55,9 @@ export class CompiledSelect {
     const outputs = isRows
       ? [...plan.items, ...plan.orderBy].map(({ expression }) => expression)
       : listRowExpressions(plan);
-    this.rowSteps =
-      OPERATOR_STEPS * countOperators(plan.where === undefined ? outputs : [plan.where, ...outputs]);
+    const expressions = plan.where === undefined ? outputs : [plan.where, ...outputs];
+    this.usedFields = fieldsUsed(expressions);
+    this.rowSteps = OPERATOR_STEPS * countOperators(expressions);
     this.where = plan.where === undefined ? () => true : compiler.test(plan.where);
     // Nothing may be evaluated for a key that the caller cannot see.
     this.keyTests = listConjuncts(hidesKeys ? undefined : plan.where)

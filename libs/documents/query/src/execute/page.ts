@@ -19,13 +19,7 @@ import {
   listAlternatives,
 } from '../plan/access-path.ts';
 import type { AccessPath, PlanningContext, Wanted } from '../plan/path-types.ts';
-import {
-  fieldsUsed,
-  type GroupsPlan,
-  listRowExpressions,
-  type RowsPlan,
-  type SelectPlan,
-} from '../plan/select-plan.ts';
+import type { GroupsPlan, RowsPlan, SelectPlan } from '../plan/select-plan.ts';
 import { PAGE_ROWS_MAX } from '../plan/single-paths.ts';
 import { compileSelect, type PreparedCall } from '../prepare/prepared-select.ts';
 import { type CompiledSelect, objectText } from './compiled-select.ts';
@@ -114,6 +108,7 @@ export class SelectRunner {
   readonly #kernels: Pick<Kernels, 'indexOf'>;
   readonly #compiled: CompiledSelect;
   readonly #parameters: readonly Value[];
+  readonly #wanted: Wanted;
   readonly #view: RowView;
   readonly #orderKeys: OrderKeys;
 
@@ -129,25 +124,26 @@ export class SelectRunner {
     this.#kernels = kernels;
     this.#compiled = compileSelect(plan, keys !== undefined, call);
     this.#parameters = call?.values ?? [];
+    this.#wanted = toWanted(plan, keys, this.#compiled.usedFields);
     this.#view = this.#compiled.view;
     this.#orderKeys = this.#compiled.orderKeys;
   }
 
   /** The access path that the statement would use. */
   access(environment: PlanningContext): AccessPath {
-    const path = chooseAccess(toWanted(this.#plan, this.#keys), environment);
+    const path = chooseAccess(this.#wanted, environment);
     if (path === undefined) throw new AccessGoneError();
     return path;
   }
 
   /** All paths that the statement could use. */
   listAccessPaths(environment: PlanningContext): readonly AccessPath[] {
-    return listAccessPaths(toWanted(this.#plan, this.#keys), environment);
+    return listAccessPaths(this.#wanted, environment);
   }
 
   /** @throws CostError, AccessGoneError, and errors of the source */
   run(source: Source, environment: PlanningContext, request: PageRequest): Promise<Page> {
-    const access = chooseAccess(toWanted(this.#plan, this.#keys), environment, request.resume?.access);
+    const access = chooseAccess(this.#wanted, environment, request.resume?.access);
     if (access === undefined) throw new AccessGoneError();
     return this.runBy(access, source, request);
   }
@@ -196,7 +192,7 @@ export class SelectRunner {
         return where(this.#view) === true ? visit() : 'next';
       };
       if (!isByKey) return reader.read(access, resume?.position ?? this.#seek(access, after), visitMatch);
-      const scan = (): ReturnType<typeof keyAccess> => keyAccess(toWanted(this.#plan, this.#keys));
+      const scan = (): ReturnType<typeof keyAccess> => keyAccess(this.#wanted);
       return reader.readInKeyOrder(access, resume?.position.key ?? after, visitMatch, scan);
     };
     const found =
@@ -334,11 +330,14 @@ export function isInKeyOrder({ kind, orderBy }: Pick<SelectPlan, 'kind' | 'order
   return kind === 'rows' && orderBy.length === 0;
 }
 
-function toWanted(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): Wanted {
+function toWanted(
+  plan: SelectPlan,
+  keys: readonly KeyInterval[] | undefined,
+  fields: Wanted['fields'],
+): Wanted {
   const { where } = plan;
   const condition = where === undefined ? [] : [where];
   if (plan.kind === 'groups') {
-    const fields = fieldsUsed([...condition, ...listRowExpressions(plan)]);
     const extreme = findExtreme(plan);
     if (extreme === undefined)
       return {
@@ -358,16 +357,13 @@ function toWanted(plan: SelectPlan, keys: readonly KeyInterval[] | undefined): W
     const withValue: Expression = { kind: 'and', at: 0, operands: [...condition, hasValue] };
     return { where: withValue, orderBy: [extreme], isInKeyOrder: false, rowsMax: 1, fields, keys };
   }
-  const { items, orderBy, limit, offset } = plan;
-  const expressions = [...condition, ...items, ...orderBy].map((one) =>
-    'expression' in one ? one.expression : one,
-  );
+  const { orderBy, limit, offset } = plan;
   return {
     where,
     orderBy,
     isInKeyOrder: isInKeyOrder(plan),
     rowsMax: limit === undefined ? undefined : limit + offset,
-    fields: fieldsUsed(expressions),
+    fields,
     keys,
   };
 }

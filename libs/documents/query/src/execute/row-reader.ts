@@ -519,18 +519,17 @@ function spansAfter(
 class EntryReader {
   readonly #path: IndexPath;
   readonly #reader = new OrderedReader();
-  readonly #maker: EntryMaker;
+  readonly #fields: FieldList;
+  #maker: EntryMaker | undefined;
   /** For each field of the index, its number in the statement; -1 = not used. */
-  readonly #fieldNumbers: readonly number[];
+  #fieldNumbers: readonly number[] | undefined;
   readonly #texts: (string | undefined)[];
   #entry: Uint8Array = EMPTY_BYTES;
 
   constructor(path: IndexPath, fields: FieldList) {
     this.#path = path;
-    this.#maker = new EntryMaker(path.index);
-    const names = fields.paths.map(formatPath);
-    this.#fieldNumbers = path.index.fields.map((field) => names.indexOf(formatIndexExpression(field)));
-    this.#texts = names.map(() => undefined);
+    this.#fields = fields;
+    this.#texts = fields.paths.map(() => undefined);
   }
 
   begin(entry: Uint8Array): void {
@@ -546,6 +545,7 @@ class EntryReader {
 
   /** JSON of the fields, by their numbers. @param value of the entry */
   texts(value: Uint8Array): readonly (string | undefined)[] {
+    this.#fieldNumbers ??= this.#findFieldNumbers();
     this.#reader.begin(this.#entry, 1);
     for (const [i, { descending }] of this.#path.index.fields.entries()) {
       const number = this.#fieldNumbers[i];
@@ -556,10 +556,16 @@ class EntryReader {
     return this.#texts;
   }
 
+  #findFieldNumbers(): readonly number[] {
+    const names = this.#fields.paths.map(formatPath);
+    return this.#path.index.fields.map((field) => names.indexOf(formatIndexExpression(field)));
+  }
+
   /** A row with several entries in the spans is processed at its first one only. */
   isFirstEntry(row: Row, entryKey: Uint8Array): boolean {
     const { repeats, spans } = this.#path;
     if (!repeats) return true;
+    this.#maker ??= new EntryMaker(this.#path.index);
     return !this.#maker
       .buildEntries(row.key, row.bytes.subarray(row.start, row.end), false)
       .some(

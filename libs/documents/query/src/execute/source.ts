@@ -32,7 +32,7 @@ export interface EntryCursor extends Cursor {
 export interface Source {
   rows(start: Uint8Array, end: Uint8Array, reverse: boolean): RowCursor;
   entries(index: number, start: Uint8Array, end: Uint8Array, reverse: boolean): EntryCursor;
-  /** Undefined when the row does not exist. */
+  /** Undefined when the row does not exist. Its bytes are valid until the next read or wait. */
   row(key: Uint8Array): Promise<Row | undefined> | Row | undefined;
   /** Receives the work of each row, in the steps of a `WorkBudget`, so that the source knows when a turn is due. */
   charge?(steps: number): void;

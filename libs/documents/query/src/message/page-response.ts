@@ -38,18 +38,18 @@ const NUMBER_BYTES = 4;
  */
 export function encodePageAnswer({ rows, resume, checks, ...head }: PageAnswer): Uint8Array {
   const checksJson = checks?.map(({ key, value }) => ({ key: keyText(key), value: keyText(value) }));
-  const text = utf8(JSON.stringify({ ...head, resume: jsonOfResume(resume), checks: checksJson }));
-  // One call for all rows costs much less than one for each. If they are ASCII, each character is one byte.
-  const joined = rows.map((row) => row.text).join('');
+  const headJson = JSON.stringify({ ...head, resume: jsonOfResume(resume), checks: checksJson });
+  // One call for all texts costs much less than one for each. If they are ASCII, each character is one byte.
+  const joined = rows.reduce((all, row) => all + row.text, headJson);
   const texts = utf8(joined);
   const isAscii = texts.length === joined.length;
-  let at = NUMBER_BYTES + text.length;
   const bytes = new Uint8Array(
-    rows.reduce((sum, { order }) => sum + 2 * NUMBER_BYTES + order.length, at + texts.length),
+    rows.reduce((sum, { order }) => sum + 2 * NUMBER_BYTES + order.length, NUMBER_BYTES + texts.length),
   );
-  storeU32(bytes, 0, text.length);
-  bytes.set(text, NUMBER_BYTES);
-  let textAt = 0;
+  let textAt = (isAscii ? headJson : utf8(headJson)).length;
+  storeU32(bytes, 0, textAt);
+  bytes.set(texts.subarray(0, textAt), NUMBER_BYTES);
+  let at = NUMBER_BYTES + textAt;
   for (const { order, text: json } of rows) {
     const { length } = isAscii ? json : utf8(json);
     storeU32(bytes, at, order.length);

@@ -9,7 +9,10 @@ import { KEY_BYTES_MAX } from '@holdfast/wire';
 export function findNamedKeys(where: Expression | undefined): readonly Uint8Array[] | undefined {
   const texts = listConjuncts(where).map(listKeyTexts).find(Boolean);
   if (texts === undefined || texts.length === 0) return undefined;
-  const keys = Array.from(new Set(texts), (text) => utf8(text)).sort(compareBytes);
+  const keys =
+    texts.length === 1
+      ? [utf8(texts[0])]
+      : Array.from(new Set(texts), (text) => utf8(text)).sort(compareBytes);
   return keys.every(({ length }) => length > 0 && length <= KEY_BYTES_MAX) ? keys : undefined;
 }
 
@@ -23,13 +26,11 @@ function listKeyTexts(condition: Expression): readonly string[] | undefined {
 /** Compared as a time, a key has several spellings. */
 function readKeyTexts(column: Expression, items: readonly Expression[]): readonly string[] | undefined {
   if (column.kind !== 'column' || column.name !== '_key') return undefined;
-  const texts = items.flatMap((item) =>
-    item.kind === 'literal' &&
-    typeof item.value === 'string' &&
-    item.value.isWellFormed() &&
-    findCollation(column, item) === 'binary'
-      ? item.value
-      : [],
-  );
-  return texts.length === items.length ? texts : undefined;
+  const texts: string[] = [];
+  for (const item of items) {
+    if (item.kind !== 'literal' || findCollation(column, item) !== 'binary') return undefined;
+    if (typeof item.value !== 'string' || !item.value.isWellFormed()) return undefined;
+    texts.push(item.value);
+  }
+  return texts;
 }

@@ -14,7 +14,9 @@ export function deriveRowKeys(
   keys: readonly KeyInterval[] | undefined,
 ): readonly KeyInterval[] {
   // Constraints on fields are not needed here, and take longer to compute.
-  const constraints = deriveConstraints(where !== undefined && hasKey(where) ? where : undefined);
+  const condition = where !== undefined && hasKey(where) ? where : undefined;
+  if (condition === undefined && keys === undefined) return [ALL_KEYS];
+  const constraints = deriveConstraints(condition);
   return inKeys(constraints, keys ?? [ALL_KEYS]).keys ?? [ALL_KEYS];
 }
 

@@ -38,8 +38,11 @@ beforeAll(() => {
   general = new QueryCoordinator({ ...direct, submit }, clock, { schemas, plans: 'general' });
 });
 
-function listParts(...[keyspace, start, end, countMax]: Parameters<Transport['parts']>): RangePart[] | undefined {
-  const isBefore = (key: Uint8Array, bound: Uint8Array): boolean => bound.length === 0 || compareBytes(key, bound) < 0;
+function listParts(
+  ...[keyspace, start, end, countMax]: Parameters<Transport['parts']>
+): RangePart[] | undefined {
+  const isBefore = (key: Uint8Array, bound: Uint8Array): boolean =>
+    bound.length === 0 || compareBytes(key, bound) < 0;
   return client
     .parts(keyspace)
     ?.filter((part) => isBefore(start, part.end) && isBefore(part.start, end))

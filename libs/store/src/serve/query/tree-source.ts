@@ -225,8 +225,9 @@ export class TreeSource implements Source {
     const key = dataKey(this.#keyspace, userKey);
     if (!isWithin(this.#bounds, key)) return undefined;
     const found = this.#tree.get(key, this.#view.revision);
-    if (found instanceof Promise) return found.then((late) => this.#row(userKey, key, late));
-    return this.#row(userKey, key, found);
+    if (!(found instanceof Promise)) return this.#row(userKey, key, found);
+    // Other reads can run before the caller gets this row.
+    return found.then((late) => this.#row(userKey, key, late && { ...late, value: late.value.slice() }));
   }
 
   #row(
@@ -237,12 +238,11 @@ export class TreeSource implements Source {
     if (found === undefined) return undefined;
     this.#pace.count(found.value.length);
     const dueMs = readExpiry(found.value);
-    if (dueMs === 0 || dueMs > this.#view.nowMs) return toRow(userKey, found.revision, found.value.slice());
+    if (dueMs === 0 || dueMs > this.#view.nowMs) return toRow(userKey, found.revision, found.value);
     return this.#view.hide(key, dueMs, found.revision)?.then(() => undefined);
   }
 }
 
-/** @param stored not a view */
 function toRow(key: Uint8Array, revision: number, stored: Uint8Array): Row {
   return {
     key,

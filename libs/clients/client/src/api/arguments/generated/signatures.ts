@@ -181,7 +181,7 @@ const Object_81b1 = is.object({
 });
 const WriteMeter_acf4 = is.implementing('of the type WriteMeter', 'chargeWritten');
 const OperationTrace_d852 = is.implementing('of the type OperationTrace', 'sent', 'retried');
-const Variant_abc1 = is.object({
+const Variant_9fb4 = is.object({
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
   deadlineMs: is.number,
   includesExpired: is.boolean,
@@ -194,6 +194,7 @@ const Variant_abc1 = is.object({
   minRevision: is.number,
   needsNewMap: is.boolean,
   node: REFINED['NodeId'],
+  pinned: is.boolean,
   repeatedSince: is.number,
   revision: is.number,
   tenant: is.number,
@@ -530,7 +531,7 @@ const Variant_8ed3 = is.object({
   trace: OperationTrace_d852,
   value: is.byteArray,
 }, 'key', 'keyspace', 'kind', 'value');
-const Variants_5bbd = is.byKind({
+const Variants_786a = is.byKind({
   10: Variant_3b63,
   11: Variant_3b63,
   12: Variant_5651,
@@ -541,13 +542,13 @@ const Variants_5bbd = is.byKind({
   17: Variant_3b63,
   18: Variant_3b63,
   19: Variant_f4a1,
-  1: Variant_abc1,
+  1: Variant_9fb4,
   20: Variant_3b63,
   21: Variant_5651,
   22: Variant_3b63,
   2: Variant_51d7,
   3: Variant_ee27,
-  4: Variant_abc1,
+  4: Variant_9fb4,
   5: Variant_7532,
   6: Variant_8cbe,
   7: Variant_2844,
@@ -1306,7 +1307,7 @@ export const CLIENT = {
   queues: throws({ options: is.optional(Object_81b1) }),
   batch: throws({  }),
   operation: rejects({ idempotencyKey: is.unicode, options: is.optional(CallOptions_1bec) }),
-  execute: rejects({ operation: Variants_5bbd, signal: is.optional(AbortSignalLike_a4c7) }),
+  execute: rejects({ operation: Variants_786a, signal: is.optional(AbortSignalLike_a4c7) }),
   watch: throws({ query: WatchQuery_80fe, sink: WatchSink_0357 }),
 };
 export const STATEMENTS = {
@@ -1557,10 +1558,10 @@ export const REPLICAS = {
   compact: rejects({ keyspace: REFINED['KeyspaceId'], node: REFINED['NodeId'], name: is.unicode, options: is.optional(CallOptions_1bec) }),
   skipEntry: rejects({ range: REFINED['RangeId'], entry: REFINED['skipEntry(entry)'], options: is.optional(SkipEntryOptions_dca3) }),
 };
-export const SUBMIT = throws({ operation: Variants_5bbd, sink: OpSink_566c, tag: is.optional(is.number) });
+export const SUBMIT = throws({ operation: Variants_786a, sink: OpSink_566c, tag: is.optional(is.number) });
 export const IN_ORDER = {
   cancel: throws({ ticket: REFINED['cancel(ticket)'], serial: is.number, cause: is.anything }),
-  submit: throws({ operation: Variants_5bbd, sink: OpSink_566c, tag: is.number }),
+  submit: throws({ operation: Variants_786a, sink: OpSink_566c, tag: is.number }),
 };
 export const SYNC_CLIENT = {
   keyspace: throws({ name: is.unicode, codec: is.optional(REFINED['Codec']) }),

@@ -45,6 +45,8 @@ export class MemoryCluster {
   readonly revisions = new Set<number | undefined>();
   /** Those of a node with all ranges. Replace it to restart that. */
   programs: ProgramCache = new ProgramCache();
+  /** The tasks that the coordinator has left to a later turn. */
+  deferred = 0;
   #nowMs = 0;
   #last: Promise<unknown> = Promise.resolve();
   readonly #sources = new WeakMap<MemoryKeyspace, Map<string, MemorySource>>();
@@ -74,7 +76,10 @@ export class MemoryCluster {
     const clock = {
       wallMs: () => NOW_MS,
       monotonicMs: () => this.#nowMs,
-      defer: (task: () => void) => void Promise.resolve().then(task),
+      defer: (task: () => void) => {
+        this.deferred++;
+        void Promise.resolve().then(task);
+      },
     };
     this.#coordinator = new QueryCoordinator(transport as Transport, clock as unknown as Clock, {
       schemas: { get: ({ keyspace }) => findSchema(keyspace), forget: () => undefined },

@@ -15,6 +15,17 @@ export interface Pacing {
   wait(): Promise<void>;
 }
 
+/** Work with fewer steps takes less time than handling its request. */
+const TRIVIAL_STEPS = 2048;
+
+/**
+ * Charges work that a request does only a few times, unless it is trivial. Otherwise short requests would add up to a pause, after
+ * which each of them has a turn of its own, and so a frame of its own to the nodes.
+ */
+export function chargeUnlessTrivial(pacing: Pacing, steps: number): void {
+  if (steps >= TRIVIAL_STEPS) pacing.charge(steps);
+}
+
 /** Paces all statements of a node or a client together. Those that wait continue in order, one per turn. */
 export class Pacer implements Pacing {
   readonly #turn: () => Promise<void>;

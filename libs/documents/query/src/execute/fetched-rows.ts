@@ -1,4 +1,4 @@
-import { compareOrders, type Pacing, type Row } from '@holdfast/expression';
+import { chargeUnlessTrivial, compareOrders, type Pacing, type Row } from '@holdfast/expression';
 import { pureKernels } from '@holdfast/io';
 import type { SentStatement } from '../message/query-request.ts';
 import type { RowsPlan } from '../plan/select-plan.ts';
@@ -52,7 +52,8 @@ export async function evaluateFetched(
       } finally {
         const steps = rowSteps + view.budget.take();
         work.steps += steps;
-        pacing.charge(steps);
+        if (fetched.length === 1) chargeUnlessTrivial(pacing, steps);
+        else pacing.charge(steps);
       }
       chars += sizeOfRow(rows[rows.length - 1]);
       if (chars >= RESULT_CHARS_ENOUGH) return undefined;

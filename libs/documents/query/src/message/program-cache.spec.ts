@@ -28,6 +28,13 @@ it('binds, verifies and compiles a repeated statement once, also for concurrent 
   expect(cluster.programs.counters).toEqual({ verified: 1, compiled: 1, missed: 0 });
 });
 
+it('lets short calls of a prepared statement run without pauses, so that they can share frames', async () => {
+  const cluster = createCluster();
+  for (let i = 0; i < 3000; i++)
+    await cluster.all('SELECT n FROM k WHERE _key = $1', { parameters: ['"k1"'] });
+  expect(cluster.deferred).toBe(0);
+});
+
 it('sends a program again to a node that has lost it', async () => {
   const cluster = createCluster();
   for (const owner of [0, 1]) await expectOwner(cluster, owner);

@@ -1,4 +1,5 @@
 import {
+  chargeUnlessTrivial,
   CostError,
   type ExpressionType,
   fitsPlaceholder,
@@ -159,7 +160,7 @@ export class BindingTrace {
       if (error instanceof CostError) return undefined;
       throw error;
     } finally {
-      pacing.charge(budget.steps + ITEM_STEPS * (values.length + this.#answers.size));
+      chargeUnlessTrivial(pacing, budget.steps + ITEM_STEPS * (values.length + this.#answers.size));
     }
     for (const isSame of this.#answers.values()) if (!isSame(types)) return undefined;
     const placed: Value[] = [];

@@ -104,6 +104,7 @@ export class StatementGenerator {
     const rows = (): string => `FROM files WHERE ${this.#where()}`;
     const text = this.#oneOf(
       () => `SELECT _key ${rows()}`,
+      () => `SELECT _key, ${any()} AS x FROM files WHERE ${this.#namedKeys(12)} AND ${this.#condition(0)}`,
       () => `SELECT _key, ${any()} AS x ${rows()}`,
       () => `SELECT _key, ${any()} AS x ${rows()} ORDER BY x ${this.#direction()}, _key${this.#limit()}`,
       () => `SELECT _key FROM files ORDER BY ${any()} ${this.#direction()}, _key LIMIT 20`,
@@ -166,13 +167,13 @@ export class StatementGenerator {
     });
   }
 
-  /** Conjunctions of plain tests are frequent, because indexes serve them. */
   /** A condition that gets a key plan. The keys are in both ranges. */
-  #namedKeys(): string {
-    const keys = Array.from({ length: 40 }, () => `k${randomInteger(this.#random, 100, 400)}`);
+  #namedKeys(length = 40): string {
+    const keys = Array.from({ length }, () => `k${randomInteger(this.#random, 100, 400)}`);
     return `_key = ANY($${this.#parameters.push(keys)})`;
   }
 
+  /** Conjunctions of plain tests are frequent, because indexes serve them. */
   #where(): string {
     return this.#oneOf(
       () => this.#condition(2),

@@ -20,6 +20,7 @@ import type {
   Statement,
   Syntax,
 } from '../language/ast.ts';
+import type { TracedBindings } from './binding-trace.ts';
 import type { Bindings, NamedField, PinnedBindings } from './bindings.ts';
 import { ExpressionBinder } from './expression-binder.ts';
 import { withRowKeys } from './table-keys.ts';
@@ -37,7 +38,7 @@ export interface BoundStatement extends Pick<PinnedBindings, 'times'> {
 /** @param block one of its subqueries, in place of the whole statement @throws QueryError, CostError */
 export function bindStatement(
   query: ParsedQuery,
-  bindings: Bindings,
+  bindings: TracedBindings,
   block: QueryBlock = query,
 ): BoundStatement {
   const expressions = new ExpressionBinder(query.text, bindings);

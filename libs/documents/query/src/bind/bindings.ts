@@ -2,7 +2,6 @@ import { type JsonText, type Step, type Value, valueOfJson } from '@holdfast/exp
 import { encodeUtf8 } from '@holdfast/io';
 import { findJsonProblem } from '@holdfast/json';
 import type { ParsedQuery, Subquery } from '../language/ast.ts';
-import type { BindingTrace } from '../prepare/binding-trace.ts';
 import type { KeySchema } from '@holdfast/schema';
 
 /** Maximum number of parameters of a statement. */
@@ -44,8 +43,6 @@ export interface Bindings {
   readonly types: FieldTypes | undefined;
   /** For each subquery that has run, the array of its values, which for EXISTS is `[true]` or `[false]`. */
   readonly results?: ReadonlyMap<Subquery, JsonText>;
-  /** For a plan that further calls can use: the parameters and the time become its placeholders. */
-  readonly trace?: BindingTrace;
 }
 
 /** What the first request of a statement has decided about its meaning. Its further pages and its retries are bound with the same. */

@@ -11,7 +11,7 @@ import {
 } from '@holdfast/expression';
 import type { Subquery, Syntax } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
-import { type CallInputs, deriveConstant, testConstants } from '../prepare/binding-trace.ts';
+import { type CallInputs, deriveConstant, testConstants, type TracedBindings } from './binding-trace.ts';
 import type { Bindings } from './bindings.ts';
 import { ExpressionBuilder, isConstant, type SubqueryResult } from './expression-builder.ts';
 import { FieldBinder } from './field-binder.ts';
@@ -46,7 +46,7 @@ export class ExpressionBinder {
   #insertedChars = 0;
 
   /** @param keyspace for a condition that stands alone */
-  constructor(text: string, bindings: Bindings, keyspace?: string) {
+  constructor(text: string, bindings: TracedBindings, keyspace?: string) {
     this.fail = (at, reason) => {
       throw new QueryError(text, at, reason);
     };

@@ -30,7 +30,7 @@ import {
 } from '@holdfast/expression';
 import { isTextFunction } from '@holdfast/index';
 import type { WrittenType } from '../language/ast.ts';
-import { deriveConstant, testConstants } from '../prepare/binding-trace.ts';
+import { deriveConstant, testConstants } from './binding-trace.ts';
 import {
   computedNull,
   type Fail,

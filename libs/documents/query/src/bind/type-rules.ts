@@ -17,7 +17,7 @@ import {
   withoutTimeCast,
   type WorkBudget,
 } from '@holdfast/expression';
-import { deriveConstant, retypeConstant, testConstants } from '../prepare/binding-trace.ts';
+import { deriveConstant, retypeConstant, testConstants } from './binding-trace.ts';
 import { INTERVAL_RULE, parseInterval } from './interval.ts';
 
 // Times and intervals (ADR 0141). A type comes from the schema, a cast or a function. A constant takes the type of what it is

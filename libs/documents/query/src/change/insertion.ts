@@ -19,8 +19,8 @@ import { utf8 } from '@holdfast/io';
 import { KEY_BYTES_MAX } from '@holdfast/wire';
 import type { InsertStatement } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
-import { retypeConstant, testConstants } from '../prepare/binding-trace.ts';
-import type { Composite } from '../prepare/template.ts';
+import { retypeConstant, testConstants } from '../bind/binding-trace.ts';
+import type { Composite } from '../plan/template.ts';
 import { type FoundRow, toRow } from './row-change.ts';
 
 interface InsertionParts extends Pick<InsertStatement, 'rows' | 'onConflict'> {

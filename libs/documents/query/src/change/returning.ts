@@ -9,7 +9,7 @@ import {
 import { compileColumns, objectText } from '../execute/compiled-select.ts';
 import type { ChangeStatement, SelectItem } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
-import type { Composite } from '../prepare/template.ts';
+import type { Composite } from '../plan/template.ts';
 import { type FoundRow, toRow } from './row-change.ts';
 
 interface ReturningParts extends Pick<Returning, 'steps' | 'readsDocument' | 'readsRevision'> {

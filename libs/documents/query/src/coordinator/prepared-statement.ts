@@ -24,7 +24,7 @@ import type { ParsedQuery, QueryBlock } from '../language/ast.ts';
 import { parseQuery } from '../language/parse-query.ts';
 import { QueryError } from '../language/query-error.ts';
 import { QUERY_CHARS_MAX, TEXT_STEPS } from '../language/token-stream.ts';
-import type { CachedStatement, FilledPlan, PlanCache } from '../prepare/plan-cache.ts';
+import type { CachedStatement, FilledPlan, PlanCache } from './plan-cache.ts';
 import { remainingMs, type RequestScope } from './keyspace-reader.ts';
 import type { GrantedRows, StatementRequest } from './statement.ts';
 

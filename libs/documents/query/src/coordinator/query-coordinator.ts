@@ -8,7 +8,7 @@ import { isCompound } from '../change/plan-statement.ts';
 import { GroupMemory } from '../execute/group-memory.ts';
 import { classifyStatement } from '../language/parse-query.ts';
 import { QueryError } from '../language/query-error.ts';
-import { PlanCache, type PlanCounters } from '../prepare/plan-cache.ts';
+import { PlanCache, type PlanCounters } from './plan-cache.ts';
 import { BatchAdmission } from './batch-admission.ts';
 import { CompoundRun } from './compound-run.ts';
 import { type GlobalIndexes, GlobalLookup } from './global-lookup.ts';

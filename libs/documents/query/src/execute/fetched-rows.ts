@@ -1,13 +1,19 @@
 import { chargeUnlessTrivial, compareOrders, type Pacing, type Row } from '@holdfast/expression';
-import { pureKernels } from '@holdfast/io';
-import type { SentStatement } from '../message/query-request.ts';
+import { type KeyInterval, pureKernels } from '@holdfast/io';
 import type { RowsPlan } from '../plan/select-plan.ts';
-import { compileSelect } from '../prepare/prepared-select.ts';
+import { compileSelect, type PreparedCall } from './prepared-select.ts';
 import { objectText } from './compiled-select.ts';
 import type { PageWork } from './page.ts';
 import { RawFilter } from './raw-filter.ts';
 import { RESULT_CHARS_ENOUGH } from './result-size.ts';
 import { type ResultRow, sizeOfRow } from './top-rows.ts';
+
+/** See `SentStatement`. */
+interface FetchingStatement {
+  readonly plan: RowsPlan;
+  readonly keys: readonly KeyInterval[] | undefined;
+  readonly call?: PreparedCall | undefined;
+}
 
 /** The whole result of a plan over rows that are in memory. */
 export interface Evaluated {
@@ -24,7 +30,7 @@ export interface Evaluated {
  * @throws CostError
  */
 export async function evaluateFetched(
-  { plan, keys, call }: SentStatement & { readonly plan: RowsPlan },
+  { plan, keys, call }: FetchingStatement,
   fetched: readonly Row[],
   pacing: Pacing,
 ): Promise<Evaluated | undefined> {

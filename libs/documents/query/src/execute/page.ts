@@ -21,7 +21,7 @@ import {
 import type { AccessPath, PlanningContext, Wanted } from '../plan/path-types.ts';
 import type { GroupsPlan, RowsPlan, SelectPlan } from '../plan/select-plan.ts';
 import { PAGE_ROWS_MAX } from '../plan/single-paths.ts';
-import { compileSelect, type PreparedCall } from '../prepare/prepared-select.ts';
+import { compileSelect, type PreparedCall } from './prepared-select.ts';
 import { type CompiledSelect, objectText } from './compiled-select.ts';
 import { Groups, type PartialGroup } from './groups.ts';
 import type { OrderKeys } from './order-keys.ts';

@@ -1,9 +1,9 @@
 import { fitsPlaceholder, type Placeholder, type Value } from '@holdfast/expression';
 import { QueryRequestError } from '../bind/bindings.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
-import { FairCache } from '../prepare/fair-cache.ts';
-import { type PreparedCall, PreparedSelect } from '../prepare/prepared-select.ts';
-import { Template } from '../prepare/template.ts';
+import { FairCache } from './fair-cache.ts';
+import { type PreparedCall, PreparedSelect } from '../execute/prepared-select.ts';
+import { Template } from '../plan/template.ts';
 import { decodeGenericPlan, decodePlan, encodePlan, toProgramDigest } from './plan-codec.ts';
 
 /** Limits for the programs of all tenants of a node. */

@@ -2,7 +2,7 @@ import { decodeUtf8, type KeyInterval, keyText, utf8 } from '@holdfast/io';
 import { QueryRequestError } from '../bind/bindings.ts';
 import type { ResumePoint } from '../execute/page.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
-import type { PreparedCall } from '../prepare/prepared-select.ts';
+import type { PreparedCall } from '../execute/prepared-select.ts';
 import { decodePlan, decodeValues, encodePlan, encodeValues, toProgramDigest } from './plan-codec.ts';
 import type { ProgramCache } from './program-cache.ts';
 

@@ -43,8 +43,7 @@ function listParts(
 ): RangePart[] | undefined {
   const isBefore = (key: Uint8Array, bound: Uint8Array): boolean =>
     bound.length === 0 || compareBytes(key, bound) < 0;
-  return client
-    .parts(keyspace)
+  return (client.parts(keyspace) as readonly RangePart[] | undefined)
     ?.filter((part) => isBefore(start, part.end) && isBefore(part.start, end))
     .map((part, i, { length }) => ({ ...part, ...(i === 0 && { start }), ...(i === length - 1 && { end }) }))
     .slice(0, countMax);

@@ -10,10 +10,10 @@ import {
 import type { ParsedQuery } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
 import { TEXT_STEPS } from '../language/token-stream.ts';
-import { BindingTrace } from './binding-trace.ts';
-import { FairCache } from './fair-cache.ts';
-import { type PreparedCall, PreparedSelect } from './prepared-select.ts';
-import { Template } from './template.ts';
+import { BindingTrace } from '../bind/binding-trace.ts';
+import { FairCache } from '../message/fair-cache.ts';
+import { type PreparedCall, PreparedSelect } from '../execute/prepared-select.ts';
+import { Template } from '../plan/template.ts';
 
 /** Limits for the statements of all tenants of a gateway or client. */
 const CACHE_LIMITS = { entriesMax: 4096, bytesMax: 32 * 1024 * 1024 };

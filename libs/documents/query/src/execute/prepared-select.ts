@@ -1,5 +1,5 @@
 import type { Value } from '@holdfast/expression';
-import { CompiledSelect } from '../execute/compiled-select.ts';
+import { CompiledSelect } from './compiled-select.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
 
 /** One call of a prepared SELECT. */

@@ -16,7 +16,7 @@ import {
   valueSteps,
   WorkBudget,
 } from '@holdfast/expression';
-import type { Bindings, FieldTypes } from '../bind/bindings.ts';
+import type { Bindings, FieldTypes } from './bindings.ts';
 
 /** The smallest size of a placeholder, in the steps of its value, and the factor between two sizes. */
 const PLACEHOLDER_STEPS_MIN = 512;
@@ -27,6 +27,11 @@ const ITEM_STEPS = 50;
 
 /** What differs between the calls of a statement. */
 export type CallInputs = Pick<Bindings, 'parameters' | 'nowMs'>;
+
+export interface TracedBindings extends Bindings {
+  /** For a plan that further calls can use: the parameters and the time become its placeholders. */
+  readonly trace?: BindingTrace;
+}
 
 /** It must depend on its arguments alone, because later calls repeat it. */
 type Compute<T> = (operands: readonly Value[], budget: WorkBudget) => T;

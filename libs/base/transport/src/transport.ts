@@ -62,6 +62,8 @@ export interface Transport {
   readonly deadlineMs: number;
   /** Number of unsettled operations. */
   readonly pendingOps: number;
+  /** Starts the default deadlines of the calls in progress again, because the process has not been able to send or receive. */
+  restartDeadlines?(): void;
   /** Why the last connection failed, while none has worked yet. */
   readonly lastError: HoldfastError | undefined;
   /** Undefined when a gateway stands between. */

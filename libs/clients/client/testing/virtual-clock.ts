@@ -34,6 +34,11 @@ export class VirtualClock implements Clock {
     this.schedule(0, task);
   }
 
+  /** Lets `ms` milliseconds pass in which nothing else runs, as during a long computation. */
+  block(ms: number): void {
+    this.#nowMs += ms;
+  }
+
   /** Lets `ms` milliseconds pass. */
   async run(ms: number): Promise<void> {
     await this.runUntil(() => false, ms);
@@ -51,7 +56,7 @@ export class VirtualClock implements Clock {
         break;
       }
       this.#events.shift();
-      this.#nowMs = event.atMs;
+      this.#nowMs = Math.max(this.#nowMs, event.atMs);
       const { task } = event;
       event.task = undefined;
       if (task === undefined) continue;

@@ -22,6 +22,8 @@ export const FLOW_DEADLINE_SHARE = 0.2;
 export const FLOW_IDLE_MS = 1000;
 /** Interval between checks of the waiting calls, and between probes while no call is answered. */
 export const FLOW_CHECK_MS = 100;
+/** A check that is later than this shows that the event loop was blocked. That time does not count towards default deadlines. */
+export const FLOW_BLOCKED_MS = 1000;
 /** Pause of a refused call in addition to `Retry-After`; half of it is jitter. */
 export const FLOW_PAUSE_MS = { base: 100, cap: 1000 } as const;
 /** A call returns to the queue for at most so many default deadlines after its first send, or after a wait for a rate limit. */

@@ -67,15 +67,18 @@ export class RestCalls {
     return this.#isClosed;
   }
 
-  /** Starts the deadline of a call. {@link send} makes its first attempt. */
-  add(call: RestCall, deadlineMs: number): void {
-    const { clock } = this.#options;
-    const limitedMs = Math.min(Math.max(0, deadlineMs), DEADLINE_MS_MAX);
+  /** Starts the deadline of a call. {@link send} makes its first attempt. @param deadlineMs undefined for the default one */
+  add(call: RestCall, deadlineMs: number | undefined): void {
     call.traceparent = this.#options.traceparent?.();
-    call.deadlineAtMs = clock.monotonicMs() + limitedMs;
-    call.cancelDeadline = clock.schedule(limitedMs, () => this.#expire(call));
+    call.hasDefaultDeadline = deadlineMs === undefined;
+    this.#startDeadline(call, deadlineMs);
     this.#calls.add(call);
     this.#pendingBytes += call.traits.bytes ?? 0;
+  }
+
+  /** See `Transport.restartDeadlines`. */
+  restartDeadlines(): void {
+    for (const call of this.#calls) if (call.hasDefaultDeadline) this.#startDeadline(call);
   }
 
   /** Sends those that have not ended meanwhile, in as few requests as possible. @param calls with the same codec */
@@ -96,6 +99,14 @@ export class RestCalls {
   close(): void {
     this.#isClosed = true;
     for (const call of this.#calls) this.cancel(call, undefined);
+  }
+
+  #startDeadline(call: RestCall, deadlineMs = this.#options.deadlineMs): void {
+    const { clock } = this.#options;
+    const limitedMs = Math.min(Math.max(0, deadlineMs), DEADLINE_MS_MAX);
+    call.cancelDeadline?.();
+    call.deadlineAtMs = clock.monotonicMs() + limitedMs;
+    call.cancelDeadline = clock.schedule(limitedMs, () => this.#expire(call));
   }
 
   #request(calls: readonly RestCall[]): void {

@@ -614,3 +614,18 @@ it('does not repeat DROP INDEX after a lost response, whatever its idempotency k
   expect(await failing(client.statements.page(request))).toMatchObject({ outcome: 'unknown' });
   expect(http.seen).toHaveLength(1);
 });
+
+it('counts the time that a caller needs to start a burst only towards explicit deadlines', async () => {
+  const random = new Prng(1);
+  const transport = new RestTransport({ http, clock, random, observer: {}, token: '', deadlineMs: 5000 });
+  client = new Client({ transport, random } as unknown as ClientParts);
+  const keys = client.keyspace<string>('default');
+  const value = 'x'.repeat(100_000);
+  http.answers = [undefined];
+  const explicit = keys.set('explicit', value, { deadlineMs: 3000 }).catch((error: unknown) => error);
+  const burst = Array.from({ length: 10 }, (_, i) => keys.set(`k${i}`, value).catch(() => undefined));
+  clock.block(60_000);
+  await clock.run(200);
+  expect([await explicit, client.pendingOps]).toMatchObject([{ code: 'HF_TIMEOUT' }, 10]);
+  await clock.settle(Promise.all(burst));
+});

@@ -66,6 +66,10 @@ export class RestTransport implements Transport {
     return this.#calls.count;
   }
 
+  restartDeadlines(): void {
+    this.#calls.restartDeadlines();
+  }
+
   /** A revision that every range has passed; 0 while no write has been answered. */
   get pastRevision(): number {
     return this.#codec.pastRevision;
@@ -157,7 +161,7 @@ export class RestTransport implements Transport {
       return undefined;
     }
     const call = new RestCall(this.#codec, operation, this.#codec.describe(operation), sink, tag);
-    this.#calls.add(call, operation.deadlineMs ?? this.#options.deadlineMs);
+    this.#calls.add(call, operation.deadlineMs);
     return call;
   }
 

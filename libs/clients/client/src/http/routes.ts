@@ -49,7 +49,7 @@ export class Routes {
       const sink = { done: settle<Result>(resolve), failed: settle<HoldfastError>(reject) };
       const call = new RestCall(this.#createCodec(route, deadlineMs), undefined, route, sink);
       signal?.addEventListener('abort', onAbort);
-      this.#calls.add(call, route.toTimeoutMs?.(deadlineMs) ?? deadlineMs);
+      this.#calls.add(call, route.toTimeoutMs?.(deadlineMs) ?? options.deadlineMs);
       this.#calls.send([call]);
     });
   }

@@ -1,8 +1,9 @@
 import { type Cancel, type Clock, equalJitterMs, type Random } from '@holdfast/io';
-import type { AbortSignalLike } from '@holdfast/transport';
+import type { AbortSignalLike, Transport } from '@holdfast/transport';
 import { DEADLINE_MS_MAX, HoldfastError } from '@holdfast/wire';
 import { cancelledError, closedError, isAnswer, isRateLimit, isRefusal } from '../error-classification.ts';
 import {
+  FLOW_BLOCKED_MS,
   FLOW_CHECK_MS,
   FLOW_DEADLINE_SHARE,
   FLOW_IDLE_MS,
@@ -33,6 +34,7 @@ export class FlowControl {
     bulk: new Lane(),
   } as const;
   readonly #allLanes: readonly Lane[] = Object.values(this.lanes);
+  readonly #transport: Pick<Transport, 'restartDeadlines'>;
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #deadlineMs: number;
@@ -44,13 +46,17 @@ export class FlowControl {
   #answeredAtMs = Number.NEGATIVE_INFINITY;
   /** The end of the latest wait that a rate limit has asked for. Until then, the queue does not count as standing still. */
   #limitedUntilMs = Number.NEGATIVE_INFINITY;
+  /** When the event loop has last continued after it was blocked while calls waited, usually by the code that made them. */
+  #unblockedAtMs = Number.NEGATIVE_INFINITY;
   #probedAtMs = Number.NEGATIVE_INFINITY;
   /** Set while calls wait. */
   #cancelCheck: Cancel | undefined;
+  #checkAtMs = 0;
   #isClosed = false;
 
-  /** @param deadlineMs the default deadline of the client */
-  constructor(clock: Clock, random: Random, deadlineMs: number) {
+  constructor(transport: Pick<Transport, 'clock' | 'deadlineMs' | 'restartDeadlines'>, random: Random) {
+    const { clock, deadlineMs } = transport;
+    this.#transport = transport;
     this.#clock = clock;
     this.#random = random;
     this.#deadlineMs = deadlineMs;
@@ -166,7 +172,7 @@ export class FlowControl {
   /** When a waiting call fails, unless an answer moves the queue first. */
   #expiresAtMs(claim: Claim): number {
     if (Number.isFinite(claim.endsAtMs)) return claim.endsAtMs;
-    const movedAtMs = Math.max(claim.sinceMs, this.#answeredAtMs);
+    const movedAtMs = Math.max(claim.sinceMs, this.#answeredAtMs, this.#unblockedAtMs);
     const limitedUntilMs = Math.min(this.#limitedUntilMs, movedAtMs + getResendMsMax(claim));
     const deadlines = claim.isChange ? FLOW_RESEND_DEADLINES_MAX : 1;
     return Math.max(movedAtMs, limitedUntilMs) + deadlines * this.#deadlineMs;
@@ -196,7 +202,7 @@ export class FlowControl {
       if (pausedUntilMs === undefined) claim.lane.push(waiter);
       else this.#paused.add(waiter);
       this.#waitingCount++;
-      this.#cancelCheck ??= this.#clock.schedule(FLOW_CHECK_MS, this.#check);
+      if (this.#cancelCheck === undefined) this.#scheduleCheck();
       if (Number.isFinite(claim.endsAtMs)) {
         const leftMs = Math.min(Math.max(0, claim.endsAtMs - this.#clock.monotonicMs()), DEADLINE_MS_MAX);
         cancels.push(this.#clock.schedule(leftMs, () => this.#expire(waiter)));
@@ -242,10 +248,20 @@ export class FlowControl {
     waiter.resolve();
   }
 
+  #scheduleCheck(): void {
+    this.#checkAtMs = this.#clock.monotonicMs() + FLOW_CHECK_MS;
+    this.#cancelCheck = this.#clock.schedule(FLOW_CHECK_MS, this.#check);
+  }
+
   /** One timer serves all waiting calls. Those whose pause ends in the same interval can then share a request again. */
   readonly #check = (): void => {
-    this.#cancelCheck = this.#clock.schedule(FLOW_CHECK_MS, this.#check);
     const nowMs = this.#clock.monotonicMs();
+    // Timers run in the order of their times, so this one is ahead of the deadlines that have passed meanwhile.
+    if (nowMs - this.#checkAtMs > FLOW_BLOCKED_MS) {
+      this.#unblockedAtMs = nowMs;
+      this.#transport.restartDeadlines?.();
+    }
+    this.#scheduleCheck();
     for (const waiter of this.#paused) {
       if ((waiter.pausedUntilMs ?? nowMs) > nowMs) continue;
       this.#paused.delete(waiter);

@@ -40,7 +40,7 @@ export class FlowControlledTransport extends ForwardingTransport {
 
   constructor(inner: Transport, random: Random) {
     super(inner);
-    this.control = new FlowControl(inner.clock, random, inner.deadlineMs);
+    this.control = new FlowControl(inner, random);
     this.keys = inner instanceof IdempotentWrites ? inner : undefined;
   }
 

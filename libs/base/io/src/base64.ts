@@ -1,20 +1,35 @@
+import { decodeUtf8 } from './text.ts';
+
 const DIGITS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
+const URL_CODES = Uint8Array.from(DIGITS, (digit) => digit.charCodeAt(0));
+const STANDARD_CODES = Uint8Array.from(DIGITS.replace('-_', '+/'), (digit) => digit.charCodeAt(0));
+/** Reused for short texts, for which an allocation would cost more than the encoding. */
+const SCRATCH = new Uint8Array(4096);
 
 /** Base64url without padding (RFC 4648, section 5). */
 export function base64Url(bytes: Uint8Array): string {
-  let text = '';
-  for (let i = 0; i < bytes.length; i += 3) {
-    const left = Math.min(3, bytes.length - i);
-    const group = (bytes[i] << 16) | ((left > 1 ? bytes[i + 1] : 0) << 8) | (left > 2 ? bytes[i + 2] : 0);
-    for (let digit = 0; digit <= left; digit++) text += DIGITS[(group >> (18 - 6 * digit)) & 63];
-  }
-  return text;
+  return encode(bytes, URL_CODES);
 }
 
 /** Base64 with padding (RFC 4648, section 4). */
 export function base64(bytes: Uint8Array): string {
-  const text = base64Url(bytes).replaceAll('-', '+').replaceAll('_', '/');
-  return text.padEnd(Math.ceil(text.length / 4) * 4, '=');
+  return encode(bytes, STANDARD_CODES).padEnd(4 * Math.ceil(bytes.length / 3), '=');
+}
+
+/** Writes character codes, because appending to a string allocates for each digit. */
+function encode(bytes: Uint8Array, codes: Uint8Array): string {
+  const { length } = bytes;
+  const size = 4 * Math.ceil(length / 3);
+  const text = size <= SCRATCH.length ? SCRATCH : new Uint8Array(size);
+  for (let i = 0, at = 0; i < length; i += 3, at += 4) {
+    const group =
+      (bytes[i] << 16) | ((i + 1 < length ? bytes[i + 1] : 0) << 8) | (i + 2 < length ? bytes[i + 2] : 0);
+    text[at] = codes[group >> 18];
+    text[at + 1] = codes[(group >> 12) & 63];
+    text[at + 2] = codes[(group >> 6) & 63];
+    text[at + 3] = codes[group & 63];
+  }
+  return decodeUtf8(text.subarray(0, Math.ceil((4 * length) / 3))) ?? '';
 }
 
 /** By character code; -1: not a digit. */

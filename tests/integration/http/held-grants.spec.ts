@@ -157,11 +157,13 @@ it('a transaction cannot evade a limit by declaring an acknowledgement', async (
   const [{ receipt }] = await receive(post, 'evaded');
   const acknowledge = [{ name: 'evaded', receipt: receipt.replace(/\.\w{16}\./, `.${'0'.repeat(16)}.`) }];
   const reads = times(100, (i) => ({ op: 'get', key: `k${i}` }));
+  // oxlint-disable-next-line unicorn/no-thenable -- a member of the request
+  const steps = { then: reads };
   const send = async (body: object): Promise<number> =>
     (await post('/v1/transactions', body, { 'holdfast-acknowledges': 'true' })).status;
-  expect([await send({ then: reads }), await send({ acknowledge, else: reads })]).toEqual([400, 400]);
+  expect([await send(steps), await send({ acknowledge, else: reads })]).toEqual([400, 400]);
   const statuses: number[] = [];
-  for (let i = 0; i < 20; i++) statuses.push(await send({ acknowledge, then: reads }));
+  for (let i = 0; i < 20; i++) statuses.push(await send({ acknowledge, ...steps }));
   expect(statuses).toEqual([...times(19, () => 412), 429]);
 });
 

@@ -121,7 +121,7 @@ export function restRequest(operation: Operation, leftMs: number): HttpRequest {
   if (RETURN_VALUES.has(kind)) Object.assign(headers, EXACT_VALUES);
   if (kind === OpKind.transaction) {
     headers['content-type'] = JSON_TYPE;
-    const { acknowledge = [], failure = [] } = operation.transaction ?? {};
+    const { acknowledge = [], failure } = operation.transaction;
     if (acknowledge.length > 0 && failure.length === 0) headers['holdfast-acknowledges'] = 'true';
     const body = utf8(transactionBody(operation));
     return {

@@ -197,7 +197,7 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
       await own.patch('draft', [{ op: 'add', path: '/age', value: 30 }]);
       expect((await own.get('draft'))?.value).toEqual({ name: 'Eve', age: 30 });
       own.delete('draft');
-      expect((await own.increment('draft')).value).toBe(1);
+      expect((await own.increment('draft', 1, { returning: 'new' })).value).toBe(1);
       own.delete('draft');
       own.set('u', { name: `${(await own.get('t'))?.value.name}2` });
       own.delete('t');

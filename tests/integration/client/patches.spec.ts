@@ -96,10 +96,10 @@ describe.each(WAYS)('patches through %s', (way) => {
     expect(item?.expiresAtMs).toBeGreaterThan(0);
   });
 
-  it('lose no update in concurrent transactions, and fail one that does not await them', async () => {
+  it('lose no update in concurrent transactions, and fail one that does not await their result', async () => {
     await items.set('raced', { stock: 3 });
     await Promise.all([1, 2, 3].map(() => db.transaction((tx) => tx.in(items).patch('raced', DECREMENT))));
-    const hasty = db.transaction((tx) => void tx.in(items).patch('raced', DECREMENT));
+    const hasty = db.transaction((tx) => void tx.in(items).patch('raced', DECREMENT, { returning: 'new' }));
     await expect(hasty).rejects.toMatchObject(refused('HF_BAD_REQUEST'));
     expect((await items.get('raced'))?.value).toEqual({ stock: 0 });
   });
@@ -121,7 +121,7 @@ describe.each(WAYS)('patches through %s', (way) => {
   it('let the queries that wait behind them end without an error of their own', async () => {
     let queries: Promise<unknown>[] = [];
     const failing = db.transaction(async (tx) => {
-      const patched = tx.in(items).patch('absent', DECREMENT);
+      const patched = tx.in(items).patch('absent', DECREMENT, { returning: 'new' });
       queries = [1, 2].map((n) => tx.query(`SELECT ${n} AS n`).first());
       await patched;
     });

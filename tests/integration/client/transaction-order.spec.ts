@@ -116,7 +116,7 @@ it('the calls of a transaction take effect in their order, whenever they are awa
 it('the gets of a transaction are concurrent, also behind a patch', async () => {
   await db.transaction(async (tx) => {
     const own = tx.in(rows);
-    const counted = own.increment('own');
+    const counted = own.increment('own', 1, { returning: 'new' });
     // Only the first get needs a request, so the second one ends earlier unless it waits for that.
     const gets = ['stored', 'own'].map((key) => own.get(key).then(() => key));
     expect(await Promise.race(gets)).toBe('own');

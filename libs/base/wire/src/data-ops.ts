@@ -273,6 +273,8 @@ export const Condition = {
   matches: 6,
   /** Checks of transactions: a statement would find the same rows, see `seen-matches.ts`. */
   sameMatches: 7,
+  /** Checks of transactions: a statement would learn the same from the row, see `seen-answer.ts`. */
+  sameAnswer: 8,
 } as const;
 export type Condition = (typeof Condition)[keyof typeof Condition];
 

@@ -203,7 +203,13 @@ export {
   type SeenMatches,
   TRANSACTION_READS_MAX,
 } from './seen-matches.ts';
-export { encodeStatementStep, isStatementStep, readStatementStep } from './statement-step.ts';
+export { ANSWER_DIGEST_BYTES, encodeSeenAnswer, readSeenAnswer, type SeenAnswer } from './seen-answer.ts';
+export {
+  encodeStatementStep,
+  isStatementStep,
+  omitRepeatedStatements,
+  readStatementStep,
+} from './statement-step.ts';
 export { readSeenRows, SEEN_ROWS_MAX, SeenRowsBuilder } from './seen-rows.ts';
 export {
   EMPTY_TRANSACTION_MESSAGE,

@@ -1,4 +1,4 @@
-import { concatBytes } from '@holdfast/io';
+import { concatBytes, EMPTY_BYTES, equalBytes } from '@holdfast/io';
 import { PatchFlag } from './data-ops.ts';
 
 /**
@@ -25,6 +25,22 @@ export function isStatementStep({ patchFlags = 0 }: { readonly patchFlags?: numb
 
 export function encodeStatementStep({ guard, statement }: StatementStep): Uint8Array {
   return concatBytes([Uint8Array.of(guard.length), guard, statement]);
+}
+
+/** Leaves out each statement that equals the one before it. */
+export function omitRepeatedStatements<
+  Step extends { readonly patchFlags?: number | undefined; readonly value: Uint8Array },
+>(steps: readonly Step[]): readonly Step[] {
+  if (!steps.some(isStatementStep)) return steps;
+  let last: Uint8Array = EMPTY_BYTES;
+  return steps.map((step) => {
+    const { guard, statement } = readStatementStep(isStatementStep(step) ? step.value : EMPTY_BYTES);
+    if (statement.length === 0) return step;
+    if (equalBytes(statement, last))
+      return { ...step, value: encodeStatementStep({ guard, statement: EMPTY_BYTES }) };
+    last = statement;
+    return step;
+  });
 }
 
 /** Accepts any bytes. Its fields are views. */

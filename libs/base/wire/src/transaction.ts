@@ -112,9 +112,9 @@ export interface CheckStep {
   readonly key: Uint8Array;
   /** Not `none`. */
   readonly condition: Condition;
-  /** For `revisionEquals`. For `sameMatches`: the revision that was read. */
+  /** For `revisionEquals`. For `sameMatches` and `sameAnswer`: the revision that was read. */
   readonly revision: number;
-  /** For `valueEquals`. For `sameRows`: `SeenRows`. For `sameMatches`: `SeenMatches`. For `matches`: the fingerprint of its source, and its program. */
+  /** For `valueEquals`. For `sameRows`: `SeenRows`. For `sameMatches`: `SeenMatches`. For `sameAnswer`: `SeenAnswer`. For `matches`: the fingerprint of its source, and its program. */
   readonly value: Uint8Array;
   /**
    * If it fails, the transaction ends with `HF_PRECONDITION_FAILED` and the revision of the key, as a conditional put does. Only in
@@ -375,7 +375,8 @@ function isPossible(step: AnyStep, check: boolean): boolean {
   }
   if (check) {
     if (kind !== KIND_CHECK && step.isRequired !== true) return false;
-    if (condition <= Condition.none || condition > Condition.sameMatches) return false;
+    if (condition <= Condition.none || condition > Condition.sameAnswer) return false;
+    if (condition === Condition.sameAnswer) return value.length >= 4;
     if (condition === Condition.sameMatches) return value.length > 0;
     if (condition === Condition.sameRows) return readSeenRows(value).count <= SEEN_ROWS_MAX;
     return condition === Condition.valueEquals || condition === Condition.matches || value.length === 0;

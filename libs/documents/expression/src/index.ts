@@ -1,4 +1,5 @@
 export { CONDITION_PROGRAM, matchesCondition } from './apply/condition.ts';
+export { ANSWER_PROGRAM, compileRowQuery, givesSameAnswer, type RowQuery } from './apply/row-answer.ts';
 export { encodeRowFilter, isAmong, RowFilter } from './apply/row-filter.ts';
 export {
   buildNewDocument,
@@ -13,6 +14,7 @@ export {
   CHANGE_PROGRAM,
   FIELDS_MAX,
   MUST_MATCH,
+  ROW_CHANGES_MAX,
   StatementPatcher,
   toGuard,
   withoutDeleteStatements,

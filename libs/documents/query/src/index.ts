@@ -21,6 +21,8 @@ export { ConditionCompiler } from './coordinator/condition-compiler.ts';
 export type { GlobalIndexes } from './coordinator/global-lookup.ts';
 export { type CoordinatorOptions, QueryCoordinator } from './coordinator/query-coordinator.ts';
 export { encodeStatementCursor } from './coordinator/statement-cursor.ts';
+export { applyStep, type Content, isRelativeStep } from './change/pending-steps.ts';
+export { listParameterStrings } from './coordinator/transaction-view.ts';
 export { findOperation, generateStatementKey } from './coordinator/statement-record.ts';
 export {
   type ChangedRows,

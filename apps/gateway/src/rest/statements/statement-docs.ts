@@ -46,7 +46,11 @@ export const STATEMENT_SCHEMAS: Readonly<Record<string, Json>> = {
           writes: {
             type: 'array',
             items: ref('Step'),
-            description: 'Each replaces the pending write of its key.',
+            description: 'Each replaces all pending steps of its key.',
+          },
+          needs_all_writes: {
+            type: 'boolean',
+            description: 'The statement has not run: send it again without `partial`.',
           },
         },
       },

@@ -54,11 +54,11 @@ export class StatementExecution {
     const { client, responseWriter } = getRequestContext(request);
     const runner = client.openStatement(onAdministration);
     const given = toRequest(body, request);
-    const transaction =
-      body.transaction && (await request.server.longWork.run(readTransactionState(body.transaction)));
     const cipher = await secret.cipher();
     const cursors = new StatementCursors(cipher, given);
     const reads = new SealedReads(cipher, client.caller.principal.tenant);
+    const transaction =
+      body.transaction && (await request.server.longWork.run(readTransactionState(body.transaction, reads)));
     const fenced = client.permitFence(readFence(request.headers, 'default'));
     const isAbandoned = (): boolean => responseWriter.isOver;
     const wanted = Object.assign(

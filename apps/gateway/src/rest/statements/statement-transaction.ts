@@ -3,11 +3,25 @@ import { base64, base64Url, EMPTY_BYTES, keyText } from '@holdfast/io';
 import { KEEP_TTL, OpKind, PatchFlag, TRANSACTION_STEPS_MAX } from '@holdfast/wire';
 import { z } from 'zod';
 import { atPlace } from '../../core/json-body.ts';
-import { decodeKey, deleteSchema, putSchema } from '../batch/operation-schema.ts';
+import {
+  decodeKey,
+  deleteSchema,
+  incrementOpSchema,
+  mergeSchema,
+  patchSchema,
+  putSchema,
+} from '../batch/operation-schema.ts';
 import type { SealedReads } from '../transactions/sealed-reads.ts';
-import { readEach, readStep } from '../transactions/transaction-schema.ts';
+import { evaluateSchema, readEach, readStep } from '../transactions/transaction-schema.ts';
 
-const writeSchema = z.discriminatedUnion('op', [putSchema, deleteSchema]);
+const writeSchema = z.discriminatedUnion('op', [
+  putSchema,
+  deleteSchema,
+  incrementOpSchema,
+  patchSchema,
+  mergeSchema,
+  evaluateSchema,
+]);
 
 /** The member `transaction` of a statement. {@link readTransactionState} validates its writes one at a time. */
 export const transactionStateSchema = z
@@ -16,7 +30,21 @@ export const transactionStateSchema = z
       .array(z.unknown())
       .max(TRANSACTION_STEPS_MAX)
       .default([])
-      .describe('The pending `put` and `delete` steps of the transaction, which the statement sees.'),
+      .describe(
+        'The pending steps of the transaction, which the statement sees. Those of other keyspaces can be left out.',
+      ),
+    partial: z
+      .boolean()
+      .optional()
+      .describe(
+        '`writes` has only the steps of the keys that are parameters, or elements of parameters. A statement that can see other keys responds with `needs_all_writes`.',
+      ),
+    checked: z
+      .boolean()
+      .optional()
+      .describe(
+        'The statement returns no `evaluate` steps, and every change of a row that it has found is a conflict.',
+      ),
     read_committed: z
       .boolean()
       .optional()
@@ -38,17 +66,24 @@ export const transactionStateSchema = z
   .meta({ title: 'TransactionState' });
 
 /** Yields after each write. @throws HoldfastError HF_BAD_REQUEST, HF_KEY_INVALID, HF_KEY_TOO_LARGE, HF_VALUE_TOO_LARGE. */
-export function* readTransactionState({
-  writes,
-  read_committed: readCommitted,
-  pinned,
-  start_base64url: start,
-  end_base64url: end,
-}: z.output<typeof transactionStateSchema>): Generator<undefined, TransactionState, undefined> {
+export function* readTransactionState(
+  {
+    writes,
+    partial: isPartial,
+    checked: isChecked,
+    read_committed: readCommitted,
+    pinned,
+    start_base64url: start,
+    end_base64url: end,
+  }: z.output<typeof transactionStateSchema>,
+  reads: SealedReads,
+): Generator<undefined, TransactionState, undefined> {
   const toBound = (key_base64url: string | undefined): Uint8Array =>
     key_base64url === undefined ? EMPTY_BYTES : atPlace('transaction', () => decodeKey({ key_base64url }));
   return {
-    writes: yield* readEach(writes, 'transaction.writes', writeSchema, (step) => readStep(step)),
+    writes: yield* readEach(writes, 'transaction.writes', writeSchema, (step) => readStep(step, reads)),
+    isPartial,
+    isChecked,
     readCommitted,
     pinned,
     interval: (start ?? end) === undefined ? undefined : { start: toBound(start), end: toBound(end) },
@@ -57,7 +92,7 @@ export function* readTransactionState({
 
 /** The member `transaction` of a response. */
 export function formatEffects(
-  { checks, scope, pinned, writes }: TransactionEffects,
+  { checks, scope, pinned, writes, needsAllWrites }: TransactionEffects,
   reads: SealedReads,
 ): object {
   return {
@@ -65,6 +100,7 @@ export function formatEffects(
     scope,
     pinned,
     writes: writes.map((step) => formatWrite(step, reads)),
+    needs_all_writes: needsAllWrites,
   };
 }
 

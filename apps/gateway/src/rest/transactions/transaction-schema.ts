@@ -44,9 +44,11 @@ const checkSchema = z.strictObject({
   reads: z
     .string()
     .optional()
-    .describe('In place of a key: `transaction.reads` of a statement, which would still find the same rows.'),
+    .describe(
+      'In place of a key: `transaction.reads` of a statement, which would still have the same result.',
+    ),
 });
-const evaluateSchema = z
+export const evaluateSchema = z
   .strictObject({
     op: z.literal('evaluate'),
     keyspace: keyspaceSchema,
@@ -54,7 +56,7 @@ const evaluateSchema = z
     base64: z.base64(),
   })
   .describe(
-    'One of the `transaction.writes` of a statement with `read_committed`, unchanged and in their order.',
+    'One of the `transaction.writes` of a statement, unchanged and in their order. It is evaluated at the commit.',
   )
   .meta({ title: 'EvaluateStep' });
 export const stepSchema = z.discriminatedUnion('op', [

@@ -231,7 +231,7 @@ export type MergeStep = {
 /**
  * EvaluateStep
  *
- * One of the `transaction.writes` of a statement with `read_committed`, unchanged and in their order.
+ * One of the `transaction.writes` of a statement, unchanged and in their order. It is evaluated at the commit.
  */
 export type EvaluateStep = {
     readonly op: 'evaluate';
@@ -290,8 +290,10 @@ export type QueryResult = {
         readonly scope: string;
         /** The time and the types with which the statement was bound. Opaque. */
         readonly pinned?: string | undefined;
-        /** Each replaces the pending write of its key. */
+        /** Each follows the pending steps of its key. A `put` or `delete` replaces one that it follows. */
         readonly writes: ReadonlyArray<Step>;
+        /** The statement has not run: send it again without `partial`. */
+        readonly needs_all_writes?: boolean | undefined;
     } | undefined;
     /** Probable mistakes in the statement that its rows have shown; absent if there are none. */
     readonly warnings?: ReadonlyArray<string> | undefined;
@@ -1136,7 +1138,7 @@ export type ExecuteTransactionBody = {
         readonly where?: string | undefined;
         /** An array with the values of `$1`, `$2` …: any JSON. */
         readonly parameters?: ReadonlyArray<unknown> | undefined;
-        /** In place of a key: `transaction.reads` of a statement, which would still find the same rows. */
+        /** In place of a key: `transaction.reads` of a statement, which would still have the same result. */
         readonly reads?: string | undefined;
     }> | undefined;
     /** Applied when every check holds. */
@@ -1260,8 +1262,12 @@ export type QueryBody = {
      * Runs the statement as a part of a transaction, whose snapshot is the parameter `revision`. Nothing is written: the response has the checks and steps for the commit.
      */
     readonly transaction?: {
-        /** The pending `put` and `delete` steps of the transaction, which the statement sees. */
+        /** The pending steps of the transaction, which the statement sees. Those of other keyspaces can be left out. */
         readonly writes?: ReadonlyArray<unknown> | undefined;
+        /** `writes` has only the steps of the keys that are parameters, or elements of parameters. A statement that can see other keys responds with `needs_all_writes`. */
+        readonly partial?: boolean | undefined;
+        /** The statement returns no `evaluate` steps, and every change of a row that it has found is a conflict. */
+        readonly checked?: boolean | undefined;
         /** For a change without `writes`: the commit does not check what it has merely read, so it succeeds beside frequent writers. */
         readonly read_committed?: boolean | undefined;
         /** The `pinned` of an earlier response to this statement, whose `NOW()` and types it then keeps. */

@@ -1,14 +1,9 @@
 import { asError, compareBytes, EMPTY_BYTES, equalBytes, keyText, type Revision } from '@holdfast/io';
 import type { StatementRunner, TransactionEffects } from '@holdfast/query';
-import {
-  type CallOptions,
-  execute,
-  type RequestedCheck,
-  type RequestedStep,
-  type Transport,
-} from '@holdfast/transport';
+import { type CallOptions, execute, type RequestedCheck, type Transport } from '@holdfast/transport';
 import { badRequest, Consistency, HoldfastError, keyBehind, OpKind } from '@holdfast/wire';
 import { CoordinatedParts } from './coordination/coordinated-parts.ts';
+import { PendingWrites } from './pending-writes.ts';
 import { UnreadableValueError } from './unreadable-value.ts';
 
 /** A key that an attempt has read, with its revision; 0 = it had no value. */
@@ -33,14 +28,24 @@ export function readName(keyspace: Read['keyspace'], key: Uint8Array): string {
   return `${keyspace}\0${keyText(key)}`;
 }
 
-/** The last write of each key, by its {@link readName}. */
-export type Writes = Map<string, RequestedStep>;
+/** The errors of a step that the commit evaluates. */
+const EVALUATION_ERRORS: ReadonlySet<string> = new Set([
+  'HF_KEY_NOT_FOUND',
+  'HF_PATCH_FAILED',
+  'HF_PATCH_TEST_FAILED',
+  'HF_VALUE_NOT_INTEGER',
+  'HF_VALUE_TOO_LARGE',
+  'HF_QUERY_TOO_LARGE',
+  'HF_BATCH_TOO_LARGE',
+]);
 
 /** The reads and the pending writes of one run of the function of a transaction. */
 export class Attempt {
   readonly transport: Transport;
   readonly endsAtMs: number;
   readonly signal: CallOptions['signal'];
+  /** Every change reads its row, and writes the whole value. */
+  readonly isChecked: boolean;
   /** All reads see the state at this revision. */
   revision: Promise<Revision> | undefined;
   readonly statementReads: StatementRead[] = [];
@@ -52,9 +57,9 @@ export class Attempt {
   isOver = false;
   /** For each patch and increment: its error, or undefined after its success. */
   readonly changes: Promise<Error | undefined>[] = [];
-  /** The number of statements, patches and increments that the function still has to await. */
+  /** The number of calls with a result that the function still has to await. */
   unfinished = 0;
-  readonly #writes: Writes = new Map();
+  readonly #writes = new PendingWrites();
   #lastCall: Promise<unknown> = Promise.resolve();
   readonly #operationMs: number;
   /** The key whose leader has determined the revision. */
@@ -62,7 +67,13 @@ export class Attempt {
   /** Ends with a statement that may determine the revision. */
   #pinning: Promise<unknown> | undefined;
 
-  constructor(transport: Transport, endsAtMs: number, { deadlineMs, signal }: CallOptions) {
+  constructor(
+    transport: Transport,
+    endsAtMs: number,
+    { deadlineMs, signal }: CallOptions,
+    isChecked: boolean,
+  ) {
+    this.isChecked = isChecked;
     this.#operationMs = deadlineMs ?? transport.deadlineMs;
     this.transport = transport;
     this.endsAtMs = endsAtMs;
@@ -86,7 +97,7 @@ export class Attempt {
    * Runs `work` when all earlier work has ended. This is the only access to the pending writes, and each method of a transaction calls
    * it before its first `await`, so the methods take effect in the order of their calls.
    */
-  inOrder<R>(work: (writes: Writes) => Promise<R> | R): Promise<R> {
+  inOrder<R>(work: (writes: PendingWrites) => Promise<R> | R): Promise<R> {
     const result = this.#lastCall.then(() => work(this.#writes));
     this.#lastCall = result.catch(() => undefined);
     return result;
@@ -96,7 +107,7 @@ export class Attempt {
    * Like {@link inOrder}, for work that sends requests. If the function ends first, the transaction fails, but the work still runs,
    * because nobody might handle its rejection.
    */
-  request<R>(work: (writes: Writes) => Promise<R>): Promise<R> {
+  request<R>(work: (writes: PendingWrites) => Promise<R>): Promise<R> {
     this.open().unfinished++;
     return this.inOrder(async (writes) => {
       try {
@@ -107,9 +118,12 @@ export class Attempt {
     });
   }
 
-  /** The writes of all earlier calls. */
-  listWrites(): Promise<RequestedStep[]> {
-    return this.inOrder((writes) => [...writes.values()]);
+  /** Whether a checked attempt could avoid this error, or would get it at the call that causes it (ADR 0174). */
+  needsChecks({ code }: HoldfastError): boolean {
+    if (this.isChecked) return false;
+    // A statement has a check for each key that it names.
+    if (code === 'HF_BATCH_TOO_LARGE' && this.statementReads.length > 0) return true;
+    return this.#writes.hasRelativeSteps && EVALUATION_ERRORS.has(code);
   }
 
   /** Makes the transaction report the failure of a change, so that one that is not awaited is neither lost nor an unhandled rejection. */

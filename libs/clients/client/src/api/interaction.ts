@@ -53,7 +53,11 @@ export class Transaction {
 
   /** The keys of a keyspace in this transaction. */
   in<T>(keyspace: Keyspace<T>): TransactionKeys<T> {
-    return new TransactionKeys(this.#attempt, keyspace.requestsFor(this.#attempt.transport));
+    return new TransactionKeys(
+      this.#attempt,
+      this.#statements,
+      keyspace.requestsFor(this.#attempt.transport),
+    );
   }
 
   /** Unless this grant still holds its lock at the commit, the transaction fails with `HF_LOCK_NOT_HELD`. */
@@ -89,8 +93,9 @@ export class Transaction {
 
   /**
    * Runs a statement as a part of this transaction; see {@link Client.query}. It uses indexes, and sees the earlier writes of the
-   * transaction. Its own are sent at the end. The commit fails if others have added, changed or removed a row that matches its
-   * condition in the intervals that it has read. The revision of an own write is 0, and so is that of a statement that writes.
+   * transaction. Its own are sent at the end. The commit fails if a row that it names by key would give it another answer, or
+   * for any other statement, if others have added, changed or removed a row that matches its condition in the intervals that it has read.
+   * The revision of an own write is 0, and so is that of a statement that writes.
    *
    * The result fails with `HF_QUERY_TOO_LARGE` when it reads more than TRANSACTION_READS_MAX rows and entries, or changes more than
    * 500 rows. Every error but a `StatementError` also fails the transaction. If the function ends without awaiting a statement that
@@ -152,12 +157,14 @@ export class InteractiveTransactions {
       clock.monotonicMs() + (options.deadlineMs ?? TRANSACTION_DEADLINES * transport.deadlineMs);
     let conflict: Conflict | undefined;
     let releaseMutex: Cancel | undefined;
+    let isChecked = false;
     for (let attempts = 1; ; attempts++) {
       const beganMs = clock.monotonicMs();
-      const attempt = new Attempt(transport, endsAtMs, options);
+      const attempt = new Attempt(transport, endsAtMs, options, isChecked);
       const statements = new TransactionStatements(attempt, this.#statements);
       const current = conflict?.current;
       if (current !== undefined) attempt.revision = Promise.resolve(current.revision);
+      let thrown: unknown;
       try {
         const ending = await runFunction(perform, attempt, statements);
         if (transport.topology === undefined) await statements.readIntervals();
@@ -165,7 +172,8 @@ export class InteractiveTransactions {
         conflict = await commit(attempt, current?.attempt, 'result' in ending);
         if (conflict === undefined) {
           if ('result' in ending) return ending.result;
-          throw ending.thrown;
+          ({ thrown } = ending);
+          throw thrown;
         }
       } catch (error) {
         if (!(error instanceof HoldfastError) || error.outcome !== 'not_applied') throw error;
@@ -173,7 +181,9 @@ export class InteractiveTransactions {
         if (attempts > 1 && LATE.has(error.code) && endsAtMs - beganMs < SLOW_ANSWER_MS)
           throw conflictError(attempts - 1, error);
         // The rows of a statement fail for what they contain, such as the key of an INSERT that has a value.
-        if (!REPEATABLE.has(error.code) || error instanceof StatementError) throw error;
+        if (error instanceof StatementError) throw error;
+        if (error !== thrown && attempt.needsChecks(error)) isChecked = true;
+        else if (!REPEATABLE.has(error.code)) throw error;
         conflict = { cause: error };
       } finally {
         attempt.isOver = true;
@@ -278,7 +288,7 @@ async function commit(
   hasEffects: boolean,
 ): Promise<Conflict | undefined> {
   const { reads, intervals, statementReads, transport, signal } = attempt;
-  const success = hasEffects ? await attempt.listWrites() : [];
+  const success = hasEffects ? await attempt.inOrder((writes) => writes.list()) : [];
   const coordinated = hasEffects ? attempt.coordinated : new CoordinatedParts();
   const { target } = coordinated;
   const isReadOnly = success.length === 0 && target === undefined;

@@ -1,4 +1,5 @@
 import { copyBytes, EMPTY_BYTES, type Revision } from '@holdfast/io';
+import { applyStep, type Content, isRelativeStep } from '@holdfast/query';
 import {
   capture,
   execute,
@@ -8,19 +9,28 @@ import {
   type OpResult,
   type RequestedStep,
 } from '@holdfast/transport';
-import { KEEP_TTL, keyBehind, OpKind } from '@holdfast/wire';
+import { isStatementStep, KEEP_TTL, keyBehind, OpKind, parseCounter, PatchFlag } from '@holdfast/wire';
 import { TRANSACTION_KEYS } from './arguments/generated/signatures.ts';
 import { checkMethods } from './arguments/signature.ts';
 import { type Attempt, type ReadInterval, readName } from './attempt.ts';
 import { isEmptyInterval, toInterval } from './interval.ts';
 import type { KeyOperationMapper } from './key-operation-mapper.ts';
-import { type Content, incrementContent, patchContent } from './local-changes.ts';
 import type { IncrementOptions, PatchStepOptions, ScanCallOptions, SetStepOptions } from './options.ts';
 import type { MergePatch, PatchOperation } from './patch.ts';
+import type { PendingWrites } from './pending-writes.ts';
+import type { TransactionStatements } from './query/transaction-statements.ts';
 import type { Counted, Patched, StoredItem } from './results.ts';
 import { type Row, scanPages } from './scan.ts';
 
 type Expiry = Pick<RequestedStep, 'ttlMs' | 'lease' | 'patchFlags'>;
+type Returning = { readonly returning: 'new' | 'old' };
+type IncrementStepOptions = Pick<IncrementOptions, 'ttlMs' | 'lease'> & {
+  readonly returning?: 'new' | undefined;
+};
+
+/** After so many steps of one key, a further one is computed from the snapshot, so that a loop stays within the limit of steps. */
+const RELATIVE_STEPS_MAX = 8;
+const KEPT: Expiry = { patchFlags: KEEP_TTL };
 
 /** A keyspace in a {@link Transaction}. */
 export class TransactionKeys<T> {
@@ -38,10 +48,12 @@ export class TransactionKeys<T> {
   }
 
   readonly #attempt: Attempt;
+  readonly #statements: TransactionStatements;
   readonly #requests: KeyOperationMapper<T>;
 
-  constructor(attempt: Attempt, requests: KeyOperationMapper<T>) {
+  constructor(attempt: Attempt, statements: TransactionStatements, requests: KeyOperationMapper<T>) {
     this.#attempt = attempt;
+    this.#statements = statements;
     this.#requests = requests;
   }
 
@@ -50,8 +62,22 @@ export class TransactionKeys<T> {
     const attempt = this.#attempt.open();
     const bytes = keyBytes(key);
     // The snapshot does not change, so later calls need not wait for the request.
-    const written = await attempt.inOrder((writes) => writes.get(this.#formatName(bytes)));
-    return written === undefined ? this.#read(bytes, this.#requests.item) : this.#toItem(written);
+    const steps = await attempt.inOrder((writes) => writes.ofKey(this.#requests.keyspace, bytes));
+    if (steps.length === 0) return this.#read(bytes, this.#requests.item);
+    return this.#toItem(bytes, await this.#readAfter(bytes, steps));
+  }
+
+  /** The value of a key after its pending steps. Unless they replace the stored value, that is read and checked. */
+  async #readAfter(key: Uint8Array, steps: readonly RequestedStep[]): Promise<Content | undefined> {
+    const last = steps.at(-1);
+    if (last !== undefined && !isRelativeStep(last)) return applyStep(undefined, last);
+    if (steps.some(isStatementStep)) return this.#statements.readPending(this.#requests.keyspace, key, steps);
+    const stored = await this.#read(key, (result) => (result.found ? toContent(result) : undefined));
+    try {
+      return steps.reduce<Content | undefined>(applyStep, stored);
+    } catch (error) {
+      return this.#attempt.abort(error);
+    }
   }
 
   async #read<R>(bytes: Uint8Array, map: (result: OpResult, operation: Operation) => R): Promise<R> {
@@ -75,9 +101,9 @@ export class TransactionKeys<T> {
     const bytes = keyBytes(key);
     const request = this.#requests.set(bytes, value, options);
     const { keepTtl } = options;
-    this.#write(bytes, (earlier = request) => {
-      // Only the last write of a key is sent, so it takes over the expiry that an earlier one would have left.
-      const { ttlMs, patchFlags, lease } = keepTtl === true ? earlier : request;
+    this.#write(bytes, (replaced = request) => {
+      // It takes over the expiry that the write which it replaces would have left.
+      const { ttlMs, patchFlags, lease } = keepTtl === true ? replaced : request;
       return {
         kind: OpKind.put,
         value: request.value,
@@ -89,82 +115,111 @@ export class TransactionKeys<T> {
     });
   }
 
-  /** Applies a merge patch, like {@link Keyspace.update}. It reads the key and must be awaited, like {@link patch}. */
-  async update(key: Key, changes: MergePatch<T>, options: PatchStepOptions = {}): Promise<Patched<T>> {
+  /** Applies a merge patch, like {@link Keyspace.update}, in the way of {@link patch}. */
+  update(key: Key, changes: MergePatch<T>, options: PatchStepOptions & Returning): Promise<Patched<T>>;
+  update(key: Key, changes: MergePatch<T>, options?: PatchStepOptions): Promise<void>;
+  async update(key: Key, changes: MergePatch<T>, options: PatchStepOptions = {}): Promise<Patched<T> | void> {
     return this.#patch(keyBytes(key), changes, false, options);
   }
 
   /**
-   * Applies a JSON Patch, with the errors of {@link Keyspace.patch}. It reads the key, and the new document is written at the commit,
-   * so the revision of the result is 0. If the function ends without awaiting it, the transaction fails with `HF_BAD_REQUEST`.
-   * As in `atomic()`, its error fails the whole transaction, even if the function catches it.
+   * Applies a JSON Patch at the commit, to the value that the key has then, so it does not conflict with other writes. With
+   * `returning`, it also reads the key like {@link get} and must be awaited; the revision of the result is 0.
+   *
+   * It has the errors of {@link Keyspace.patch}. They fail the whole transaction, even if the function catches them. If one occurs at
+   * the commit, the function runs again, and this call then reads the key and throws it.
    */
+  patch(
+    key: Key,
+    operations: readonly PatchOperation<T>[],
+    options: PatchStepOptions & Returning,
+  ): Promise<Patched<T>>;
+  patch(key: Key, operations: readonly PatchOperation<T>[], options?: PatchStepOptions): Promise<void>;
   async patch(
     key: Key,
     operations: readonly PatchOperation<T>[],
     options: PatchStepOptions = {},
-  ): Promise<Patched<T>> {
+  ): Promise<Patched<T> | void> {
     return this.#patch(keyBytes(key), operations, true, options);
   }
 
-  /** Adds to a counter, like {@link Keyspace.increment}. It reads the key and must be awaited, like {@link patch}. */
+  /** Adds to a counter, like {@link Keyspace.increment}, in the way of {@link patch}. */
+  increment(key: Key, delta: number, options: IncrementStepOptions & Returning): Promise<Counted>;
+  increment(key: Key, delta?: number, options?: IncrementStepOptions): Promise<void>;
   async increment(
     key: Key,
     delta = 1,
-    options: Pick<IncrementOptions, 'ttlMs' | 'lease'> = {},
-  ): Promise<Counted> {
-    const { key: bytes, ttlMs, lease } = this.#requests.increment(keyBytes(key), delta, options);
-    const { next } = await this.#change(bytes, { ttlMs, lease }, lease === undefined, (old) =>
-      incrementContent(old, delta),
-    );
-    return { value: next.counter, revision: 0 as Revision, replayed: false };
+    { returning, ...options }: IncrementStepOptions = {},
+  ): Promise<Counted | void> {
+    const { key: bytes, value, ttlMs, lease } = this.#requests.increment(keyBytes(key), delta, options);
+    const step = { kind: OpKind.increment, key: bytes, value, ttlMs, lease };
+    const changed = await this.#change(step, lease === undefined, returning !== undefined);
+    if (returning === undefined) return undefined;
+    return {
+      value: parseCounter(changed?.new?.value ?? EMPTY_BYTES) ?? 0,
+      revision: 0 as Revision,
+      replayed: false,
+    };
   }
 
   async #patch(
     key: Uint8Array,
     given: unknown,
     isJsonPatch: boolean,
-    options: PatchStepOptions,
-  ): Promise<Patched<T>> {
-    const { returning } = options;
-    const step = this.#requests.patch(key, given, isJsonPatch, options);
-    const { ttlMs, lease } = step;
-    const keepsExpiry = (ttlMs ?? lease) === undefined;
-    const { old, next } = await this.#change(key, { ttlMs, lease }, keepsExpiry, (content) =>
-      patchContent(content, step),
+    { returning, ...options }: PatchStepOptions,
+  ): Promise<Patched<T> | undefined> {
+    const {
+      value,
+      contentType,
+      ttlMs,
+      lease,
+      patchFlags = 0,
+    } = this.#requests.patch(key, given, isJsonPatch, options);
+    const step = { kind: OpKind.put, key, value, contentType, ttlMs, lease, patchFlags };
+    const changed = await this.#change(
+      step,
+      (patchFlags & PatchFlag.keepsExpiry) !== 0,
+      returning !== undefined,
     );
-    const returned = returning && { old, new: next }[returning];
-    const item = returned && this.#toItem({ kind: OpKind.put, key, ...returned });
-    return { revision: 0 as Revision, existed: old !== undefined, replayed: false, value: item?.value };
+    if (returning === undefined) return undefined;
+    const item = this.#toItem(key, changed?.[returning]);
+    return {
+      revision: 0 as Revision,
+      existed: changed?.old !== undefined,
+      replayed: false,
+      value: item?.value,
+    };
   }
 
   /**
-   * Reads a key, and writes what `compute` returns for its value.
+   * Adds a patch or an increment. Where its result is needed or known, it becomes a put of that result.
    *
-   * @param keepsExpiry `expiry` applies only if the key has no value
+   * @param keepsExpiry the expiry of the step applies only if the key has no value
+   * @returns undefined if it is left to the commit
    */
-  #change<Next extends Content>(
-    key: Uint8Array,
-    expiry: Expiry,
+  #change(
+    step: RequestedStep,
     keepsExpiry: boolean,
-    compute: (old: Content | undefined) => Next,
-  ): Promise<{ readonly old: Content | undefined; readonly next: Next }> {
+    isReturned: boolean,
+  ): Promise<Readonly<Record<'old' | 'new', Content | undefined>> | undefined> {
     const attempt = this.#attempt.open();
     const { keyspace } = this.#requests;
-    const name = this.#formatName(key);
-    return attempt.request(async (writes) => {
-      attempt.open();
-      const earlier = writes.get(name);
-      let old = earlier?.kind === OpKind.put ? toContent(earlier) : undefined;
-      if (earlier === undefined)
-        old = await this.#read(key, (result) => (result.found ? toContent(result) : undefined));
-      const next = compute(old);
-      const kept: Expiry = earlier ?? { patchFlags: KEEP_TTL };
-      const { ttlMs, lease, patchFlags } = keepsExpiry && old !== undefined ? kept : expiry;
-      const { value, contentType } = next;
-      writes.set(name, { kind: OpKind.put, keyspace, key, value, contentType, ttlMs, lease, patchFlags });
-      return { old, next };
-    });
+    const { key } = step;
+    const work = async (writes: PendingWrites) => {
+      const steps = writes.ofKey(keyspace, key);
+      const replaced = findReplaced(steps);
+      if (!isReturned && !attempt.isChecked && replaced === undefined && steps.length < RELATIVE_STEPS_MAX) {
+        writes.add({ ...step, keyspace });
+        return undefined;
+      }
+      const old = await this.#readAfter(key, steps);
+      const next = applyStep(old, step);
+      const own: Expiry = { ttlMs: step.ttlMs, lease: step.lease };
+      const { ttlMs, lease, patchFlags } = keepsExpiry && old !== undefined ? (replaced ?? KEPT) : own;
+      writes.add({ kind: OpKind.put, keyspace, key, ...next, ttlMs, lease, patchFlags });
+      return { old, new: next };
+    };
+    return isReturned ? attempt.request(work) : attempt.inOrder(work);
   }
 
   /** Deletes a key at the commit. */
@@ -220,27 +275,28 @@ export class TransactionKeys<T> {
     interval.end = end;
   }
 
-  #write(key: Uint8Array, toStep: (earlier?: Expiry) => Omit<RequestedStep, 'key'>): void {
+  #write(key: Uint8Array, toStep: (replaced?: Expiry) => Omit<RequestedStep, 'key'>): void {
     const { keyspace } = this.#requests;
-    const name = this.#formatName(key);
     void this.#attempt
       .open()
-      .inOrder((writes) => writes.set(name, { keyspace, key, ...toStep(writes.get(name)) }));
+      .inOrder((writes) =>
+        writes.add({ keyspace, key, ...toStep(findReplaced(writes.ofKey(keyspace, key))) }),
+      );
   }
 
   #formatName(key: Uint8Array): string {
     return readName(this.#requests.keyspace, key);
   }
 
-  #toItem({
-    kind,
-    key,
-    value = EMPTY_BYTES,
-    contentType = EMPTY_BYTES,
-  }: RequestedStep): StoredItem<T> | undefined {
-    const found = kind === OpKind.put;
-    return this.#requests.stepItem({ revision: 0, found, value, contentType, expiresAtMs: 0 }, key);
+  #toItem(key: Uint8Array, content: Content | undefined): StoredItem<T> | undefined {
+    return content && this.#requests.stepItem({ revision: 0, found: true, expiresAtMs: 0, ...content }, key);
   }
+}
+
+/** The pending step of a key that a put would replace. */
+function findReplaced(steps: readonly RequestedStep[]): RequestedStep | undefined {
+  const last = steps.at(-1);
+  return last === undefined || isRelativeStep(last) ? undefined : last;
 }
 
 /** Keys are never empty, so this is the first possible one. */

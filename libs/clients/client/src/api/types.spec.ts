@@ -19,7 +19,11 @@ it('gives both forms of a transaction the same steps, with the same parameters',
   type Interactive = keyof Transaction | keyof TransactionKeys<Visit>;
   expectTypeOf<Exclude<keyof Atomic<Visit>, Interactive>>().toEqualTypeOf<'check' | 'otherwise' | 'commit'>();
   expectTypeOf<Exclude<Interactive, keyof Atomic<Visit>>>().toEqualTypeOf<'scan' | 'query'>();
-  type Step = keyof AtomicSteps<Visit>;
+  type Step = Exclude<keyof AtomicSteps<Visit>, 'increment'>;
+  // A commit always returns its counters, and a function has to ask for them.
+  expectTypeOf<Parameters<Atomic<Visit>['increment']>>().toExtend<
+    Parameters<TransactionKeys<Visit>['increment']>
+  >();
   expectTypeOf<{ [Name in Step]: Parameters<TransactionKeys<Visit>[Name]> }>().toEqualTypeOf<{
     [Name in Step]: Parameters<Atomic<Visit>[Name]>;
   }>();

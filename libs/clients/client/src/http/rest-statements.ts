@@ -120,6 +120,7 @@ interface EffectsJson {
   readonly scope: string;
   readonly pinned?: string;
   readonly writes: readonly WriteJson[];
+  readonly needs_all_writes?: true;
 }
 
 type EndJson = Partial<Omit<StatementPage, 'transaction'>> & { readonly transaction?: EffectsJson };
@@ -127,20 +128,35 @@ type EndJson = Partial<Omit<StatementPage, 'transaction'>> & { readonly transact
 /** A check needs a key, which the gateway does not get. */
 const ANY_KEY = Uint8Array.of(0);
 
-function toStateJson({ writes, interval, readCommitted, pinned }: TransactionState): object {
+function toStateJson({
+  writes,
+  interval,
+  readCommitted,
+  pinned,
+  isPartial,
+  isChecked,
+}: TransactionState): object {
   const { start = EMPTY_BYTES, end = EMPTY_BYTES } = interval ?? {};
   return {
     writes: toStepsJson(writes, ''),
     read_committed: readCommitted,
+    partial: isPartial,
+    checked: isChecked === true || undefined,
     pinned,
     start_base64url: base64Url(start) || undefined,
     end_base64url: base64Url(end) || undefined,
   };
 }
 
-function toEffects({ reads: sealed, scope, pinned, writes }: EffectsJson): TransactionEffects {
+function toEffects({
+  reads: sealed,
+  scope,
+  pinned,
+  writes,
+  needs_all_writes: needsAllWrites,
+}: EffectsJson): TransactionEffects {
   const checks = sealed === undefined ? [] : [{ key: ANY_KEY, condition: Condition.sameMatches, sealed }];
-  return { checks, scope, pinned, writes: writes.map(toStep) };
+  return { checks, scope, pinned, writes: writes.map(toStep), needsAllWrites };
 }
 
 function toStep(json: WriteJson): RequestedStep {

@@ -54,6 +54,8 @@ export function missingInTransaction({ transaction, keyspace }: Operation): stri
   const isOfInterval = ({ condition, sealed }: RequestedCheck): boolean =>
     condition === Condition.sameRows || (condition === Condition.sameMatches && sealed === undefined);
   if (transaction.checks.some(isOfInterval)) return 'checks of intervals';
+  if (transaction.checks.some(({ condition }) => condition === Condition.sameAnswer))
+    return 'unsealed checks of statements';
   return undefined;
 }
 

@@ -17,6 +17,7 @@ import { CAST_TARGETS, FUNCTIONS } from '../value/functions.ts';
 import { Pacer } from '../value/pacer.ts';
 import { TRUNCATION_UNITS } from '../value/time-functions.ts';
 import { CONDITION_PROGRAM, matchesCondition } from './condition.ts';
+import { ANSWER_PROGRAM, givesSameAnswer } from './row-answer.ts';
 import { FILTER_PROGRAM, RowFilter } from './row-filter.ts';
 import { CHANGE_PROGRAM, StatementPatcher, toGuard } from './statement-patch.ts';
 
@@ -126,6 +127,11 @@ const expression = fc.oneof(instructionOf(leaf), instructionOf(instructionOf(lea
 const where = fc.oneof(pick([]), list(expression, 1));
 const assignments = list(fc.tuple(path, expression), 2);
 const order = list(fc.tuple(expression, fc.boolean(), fc.boolean()), 1);
+const change = fc.oneof(
+  tagged('delete', where, order),
+  tagged('update', where, assignments, list(path, 1), order),
+  tagged('upsert', where, assignments, list(path, 1), fc.tuple(tagged('k', assignments))),
+);
 
 /** Replaces the value at one position of a walk through the JSON. A position beyond its end changes nothing. */
 function mutated(body: Json): fc.Arbitrary<string> {
@@ -157,13 +163,17 @@ it.each([
     evaluate: (program: Uint8Array, one: Row) => new RowFilter(program).accepts(one),
   },
   {
+    name: 'answer',
+    format: ANSWER_PROGRAM,
+    body: fc.tuple(where, list(expression, 2)),
+    errors: [],
+    evaluate: (program: Uint8Array, one: Row) =>
+      givesSameAnswer({ keyspace: 1, digest: EMPTY_BYTES, program }, one, createDocumentBudget('it')),
+  },
+  {
     name: 'change',
     format: CHANGE_PROGRAM,
-    body: fc.oneof(
-      tagged('delete', where, order),
-      tagged('update', where, assignments, list(path, 1), order),
-      tagged('upsert', where, assignments, list(path, 1), fc.tuple(tagged('k', assignments))),
-    ),
+    body: fc.oneof({ arbitrary: fc.tuple(change), weight: 3 }, fc.tuple(change, change)),
     errors: [CostError, PatchError],
     evaluate: (statement: Uint8Array, one: Row, guard: Uint8Array) =>
       new StatementPatcher(createDocumentBudget('it'), pacing).apply(

@@ -42,13 +42,18 @@ export type Change =
 const ASSIGNMENTS = listOf(recordOf<Assignment>({ path: PATH, value: EXPRESSION }), FIELDS_MAX);
 const UPDATE = { where: optional(EXPRESSION), assignments: ASSIGNMENTS, removals: listOf(PATH, FIELDS_MAX) };
 
-/** The `statement` of a `StatementStep`. */
-export const CHANGE_PROGRAM: ReplicatedProgram<Change> = new ReplicatedProgram(
-  variantOf<Change>({
-    delete: { where: optional(EXPRESSION), orderBy: ORDER },
-    update: { ...UPDATE, orderBy: ORDER },
-    upsert: { ...UPDATE, rows: listOf(recordOf({ key: TEXT, assignments: ASSIGNMENTS }), ATOMIC_ROWS_MAX) },
-  }),
+/** Most changes of one row that a step has. Each later read of their transaction evaluates all of them. */
+export const ROW_CHANGES_MAX = 8;
+
+const CHANGE = variantOf<Change>({
+  delete: { where: optional(EXPRESSION), orderBy: ORDER },
+  update: { ...UPDATE, orderBy: ORDER },
+  upsert: { ...UPDATE, rows: listOf(recordOf({ key: TEXT, assignments: ASSIGNMENTS }), ATOMIC_ROWS_MAX) },
+});
+
+/** The `statement` of a `StatementStep`: changes that are applied one after the other. If one of them skips the row, all do. */
+export const CHANGE_PROGRAM: ReplicatedProgram<readonly Change[]> = new ReplicatedProgram(
+  listOf(CHANGE, ROW_CHANGES_MAX, 1),
   PATCHING_STATEMENT_BYTES_MAX,
 );
 
@@ -72,7 +77,7 @@ export type StatementEffect =
  */
 export class StatementPatcher {
   readonly #pacing: Pacing;
-  #statement: CompiledChange | undefined;
+  #statement: readonly CompiledChange[] | undefined;
 
   /** @param budget of all patches of the transaction */
   constructor(budget: WorkBudget, pacing: Pacing) {
@@ -104,7 +109,7 @@ export class StatementPatcher {
     if (statement.length > 0) this.#statement = this.#compile(statement);
     if (this.#statement === undefined) throw new PatchError('malformed', 'the step has no valid statement');
     if (this.#pacing.isOver) await this.#pacing.wait();
-    const effect = await this.#statement.apply(key, row, guard).catch((error: unknown) => {
+    const effect = await this.#applyAll(this.#statement, key, row, guard).catch((error: unknown) => {
       throw error instanceof FieldError ? new PatchError('inapplicable', error.message) : error;
     });
     if (effect.kind === 'skip' && guard.length > 0)
@@ -117,11 +122,34 @@ export class StatementPatcher {
     return effect;
   }
 
-  #compile(encoded: Uint8Array): CompiledChange | undefined {
+  async #applyAll(
+    [first, ...others]: readonly CompiledChange[],
+    key: Uint8Array,
+    row: Row | undefined,
+    guard: Uint8Array,
+  ): Promise<StatementEffect> {
+    let effect = await first.apply(key, row, guard);
+    for (const change of others) {
+      if (effect.kind !== 'put') break;
+      const { document: bytes, isReplaced } = effect;
+      const contentType = isReplaced || row === undefined ? 'application/json' : row.contentType;
+      // As for the statements of its transaction, the row has no revision yet.
+      const pending = { expiresAtMs: 0, ...row, key, revision: 0, contentType };
+      const next = await change.apply(
+        key,
+        { ...pending, bytes, start: 0, end: bytes.length, epoch: 0, isPlainJson: false },
+        guard,
+      );
+      effect = next.kind === 'put' ? { ...next, isReplaced } : next;
+    }
+    return effect;
+  }
+
+  #compile(encoded: Uint8Array): readonly CompiledChange[] | undefined {
     const decoded = unlessInvalid(() => CHANGE_PROGRAM.decode(encoded));
     if (decoded === undefined) return undefined;
     this.#pacing.charge(decoded.steps);
-    return new CompiledChange(decoded.body, this.#pacing);
+    return decoded.body.map((change) => new CompiledChange(change, this.#pacing));
   }
 }
 
@@ -190,7 +218,7 @@ export function withoutDeleteStatements(steps: readonly TransactionStep[]): read
     // The further steps of a statement omit it or repeat it.
     const own = readStatementStep(step.value).statement;
     if (own.length > 0 && !equalBytes(own, program))
-      [program, isDelete] = [own, unlessInvalid(() => CHANGE_PROGRAM.decode(own))?.body.kind === 'delete'];
+      [program, isDelete] = [own, unlessInvalid(() => CHANGE_PROGRAM.decode(own))?.body[0].kind === 'delete'];
     return !isDelete;
   });
 }

@@ -4,6 +4,7 @@ import {
   Condition,
   FINGERPRINT_BYTES,
   isStatementStep,
+  readSeenAnswer,
   readSeenMatches,
   readStatementStep,
   type Transaction,
@@ -13,6 +14,7 @@ import { ProgramError } from '../program/codec.ts';
 import type { Decoded } from '../program/program.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
 import { CONDITION_PROGRAM } from './condition.ts';
+import { ANSWER_PROGRAM } from './row-answer.ts';
 import { FILTER_PROGRAM } from './row-filter.ts';
 import { CHANGE_PROGRAM } from './statement-patch.ts';
 
@@ -29,13 +31,15 @@ export function verifyPrograms(transaction: Transaction, commandVersion: number)
       throw new ProgramError(`the expression needs version ${version}: finalize the upgrade of the cluster`);
     (budget ??= createDocumentBudget('checking the conditions')).charge(steps);
   };
-  let lastFilter = EMPTY_BYTES;
+  let [lastFilter, lastQuery] = [EMPTY_BYTES, EMPTY_BYTES];
   for (const { condition, value } of transaction.checks) {
     if (condition === Condition.matches) verify(CONDITION_PROGRAM.decode(value.subarray(FINGERPRINT_BYTES)));
     const filter = condition === Condition.sameMatches ? readSeenMatches(value).filter : EMPTY_BYTES;
     // The checks of one statement have the same filter.
     if (filter.length > 0 && !equalBytes(filter, lastFilter))
       verify(FILTER_PROGRAM.decode((lastFilter = filter)));
+    const query = condition === Condition.sameAnswer ? readSeenAnswer(value).program : EMPTY_BYTES;
+    if (query.length > 0 && !equalBytes(query, lastQuery)) verify(ANSWER_PROGRAM.decode((lastQuery = query)));
   }
   for (const step of allSteps(transaction)) {
     const program = isStatementStep(step) ? readStatementStep(step.value).statement : EMPTY_BYTES;

@@ -39,6 +39,7 @@ import {
   toEvaluatedTransaction,
 } from './evaluated-write.ts';
 import { checkDeadline, type RequestScope } from './keyspace-reader.ts';
+import type { NamedRows } from './named-rows.ts';
 import type { AttemptRecords, Intent } from './statement-record.ts';
 import type { TransactionView } from './transaction-view.ts';
 import { toOperation } from './write-operation.ts';
@@ -83,6 +84,8 @@ export interface Selection {
   readonly rows: readonly FoundRow[];
   /** The order key of each row. */
   readonly orders: readonly Uint8Array[];
+  /** For a key plan inside a transaction. */
+  readonly named?: NamedRows | undefined;
   /** The last key of the interval that it covers. Undefined when the statement has no rows after these. */
   readonly through: Uint8Array | undefined;
 }
@@ -236,6 +239,8 @@ export class AtomicChange {
     const prepared = await this.#prepare(selection);
     if ('excess' in prepared) return prepared;
     const { writes, failures } = prepared;
+    if (failures.length > 0) selection.named?.checkRevisions();
+    else selection.named?.buffer(selection.planned, writes);
     if (failures.length > 0 || writes.length === 0) return unchanged(selection.revision, failures, readable);
     return transaction === undefined
       ? this.#commit(selection, prepared, attempt, intent)
@@ -255,7 +260,7 @@ export class AtomicChange {
       transaction.isReadCommitted && planned.mustBeAtomic !== true
         ? toEvaluatedTransaction(planned, guarded)
         : undefined;
-    transaction.buffer(planned.plan.keyspace, writes, evaluated?.success);
+    if (selection.named === undefined) transaction.buffer(planned.plan.keyspace, writes, evaluated?.success);
     return changedAll(writes.length, revision, rows);
   }
 

@@ -15,6 +15,7 @@ import { readFoundRows } from '../change/row-writes.ts';
 import { type ChangedKeys, findChangedKeys } from '../change/changed-keys.ts';
 import { explainKeyWrite } from '../plan/explain.ts';
 import { FirstAttempt } from './first-attempt.ts';
+import { selectNamedRows } from './key-read.ts';
 import { buildKeyWrite, readFirstResult, takesKeyPlan } from './key-write.ts';
 import { toTransaction } from './write-operation.ts';
 import { AtomicChange, type ChangingStatement, type Selection, type WantedRows } from './atomic-change.ts';
@@ -304,12 +305,17 @@ export class ChangeRun {
         endsAtMs: endsAtMs - (1 - share) * (endsAtMs - clock.monotonicMs()),
         readsMax: isBatch ? BATCH_READS_MAX : undefined,
       }).page(after && { revision, given: 0, after }, rowsMax + 1, revision);
-    const page = isBatch
-      ? await search(BATCH_SEARCH_SHARE).catch((error: unknown) => {
-          if (!isLateError(error)) throw error;
-          return search(1);
-        })
-      : this.#checkInTime(await search(ATOMIC_SEARCH_SHARE));
+    const searchInTime = async (): Promise<SelectPage> =>
+      isBatch
+        ? search(BATCH_SEARCH_SHARE).catch((error: unknown) => {
+            if (!isLateError(error)) throw error;
+            return search(1);
+          })
+        : this.#checkInTime(await search(ATOMIC_SEARCH_SHARE));
+    const byKey = this.#source
+      ? undefined
+      : await selectNamedRows(this.#scope, this.#reader, this.#planned.plan);
+    const [page, named] = byKey ?? [await searchInTime()];
     this.#reads += page.reads;
     const isCut = !this.#mustBeAtomic && page.rows.length > rowsMax;
     const results = isCut ? page.rows.slice(0, rowsMax) : page.rows;
@@ -323,6 +329,7 @@ export class ChangeRun {
       revision: page.revision,
       rows: await readFoundRows(this.#planned, results, pacing),
       orders: page.orders,
+      named,
       // A search in an index can stop beyond the interval.
       through: end === undefined || (bound !== undefined && compareBytes(end, bound) > 0) ? bound : end,
     };

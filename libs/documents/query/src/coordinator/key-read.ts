@@ -1,16 +1,15 @@
 import { CostError, isAmong, type Row } from '@holdfast/expression';
-import { keyText, type Revision } from '@holdfast/io';
-import type { OpResult } from '@holdfast/transport';
 import { Consistency } from '@holdfast/wire';
-import { evaluateFetched, isSortedByKey } from '../execute/fetched-rows.ts';
+import { type Evaluated, evaluateFetched, isSortedByKey } from '../execute/fetched-rows.ts';
 import type { ParsedQuery } from '../language/ast.ts';
 import type { SentStatement } from '../message/query-request.ts';
 import { deriveConstraints, isEmpty } from '../plan/constraints.ts';
 import { explainGets } from '../plan/explain.ts';
 import { findNamedKeys } from '../plan/named-keys.ts';
-import type { RowsPlan } from '../plan/select-plan.ts';
+import type { RowsPlan, SelectPlan } from '../plan/select-plan.ts';
 import type { KeyspaceReader, RequestScope } from './keyspace-reader.ts';
-import { countReads } from './result-page.ts';
+import { NamedRows } from './named-rows.ts';
+import { countReads, type SelectPage } from './result-page.ts';
 import { choosePageRows, type StatementPage } from './statement.ts';
 
 /** A get returns the whole value. For more keys, it is cheaper to filter and project in the ranges. */
@@ -29,7 +28,7 @@ export function planKeyRead(
   statement: SentStatement,
 ): KeyRead | undefined {
   const { plan, keys, call } = statement;
-  if (plans === 'general' || transaction !== undefined || plan.kind !== 'rows' || plan.limit === 0)
+  if (plans === 'general' || transaction?.takesKeyPlans === false || plan.kind !== 'rows' || plan.limit === 0)
     return undefined;
   const all = findNamedKeys(plan.where);
   // A full page has a cursor.
@@ -51,65 +50,62 @@ export async function readKeys(
   explain: ParsedQuery['explain'],
 ): Promise<StatementPage | undefined> {
   const { plan, named } = read;
-  const { results, revision } = await getAtOneRevision(reader, named, scope.request.revision ?? 0);
-  if (explain === 'plan')
-    return { rows: [], revision, plan: explainGets(plan, named.length, isSortedByKey(plan)) };
-  const fetched = results.flatMap((result, i) => (result.found ? toRow(named[i], result) : []));
+  const { transaction, request } = scope;
+  const own = transaction && (await NamedRows.read(scope, transaction, reader, plan, named));
+  const { rows: found, revision } = own ?? (await reader.getRows(named, request.revision ?? 0));
+  const explained = explain === 'no' ? undefined : explainGets(plan, named.length, isSortedByKey(plan));
+  if (explain === 'plan') return { rows: [], revision, plan: explained };
+  const evaluated = await evaluate(
+    scope,
+    read,
+    found.filter((row) => row !== undefined),
+  );
+  if (evaluated === undefined) return undefined;
+  own?.checkResult(plan);
+  const { rows, work } = evaluated;
+  return {
+    rows: rows.map(({ text }) => text),
+    revision,
+    reads: Math.floor(countReads(work)),
+    plan: explained && {
+      ...explained,
+      actual: { entries: 0, rows: work.rows, bytes: work.bytes, given: rows.length },
+    },
+  };
+}
+
+/** The rows of a change inside a transaction. Undefined if it needs the general plan. */
+export async function selectNamedRows(
+  scope: RequestScope,
+  reader: KeyspaceReader,
+  plan: SelectPlan,
+): Promise<readonly [SelectPage, NamedRows] | undefined> {
+  const read = scope.transaction && planKeyRead(scope, { plan, keys: reader.rows.keys });
+  if (scope.transaction === undefined || read === undefined) return undefined;
+  const named = await NamedRows.read(scope, scope.transaction, reader, read.plan, read.named);
+  const evaluated = await evaluate(scope, read, named.rows);
+  if (evaluated === undefined) return undefined;
+  const { rows, work } = evaluated;
+  const page = {
+    rows: rows.map(({ text }) => text),
+    orders: rows.map(({ order }) => order),
+    revision: named.revision,
+    reads: Math.floor(countReads(work)),
+  };
+  return [{ ...page, position: undefined, plan: undefined }, named];
+}
+
+async function evaluate(
+  scope: RequestScope,
+  read: KeyRead,
+  rows: readonly Row[],
+): Promise<Evaluated | undefined> {
   try {
-    const evaluated = await evaluateFetched(read, fetched, scope.pacing);
-    if (evaluated === undefined) return undefined;
-    const { rows, warning, work } = evaluated;
-    if (warning !== undefined) scope.warn(warning);
-    const actual = { entries: 0, rows: work.rows, bytes: work.bytes, given: rows.length };
-    return {
-      rows: rows.map(({ text }) => text),
-      revision,
-      reads: Math.floor(countReads(work)),
-      plan:
-        explain === 'no' ? undefined : { ...explainGets(plan, named.length, isSortedByKey(plan)), actual },
-    };
+    const evaluated = await evaluateFetched(read, rows, scope.pacing);
+    if (evaluated?.warning !== undefined) scope.warn(evaluated.warning);
+    return evaluated;
   } catch (error) {
     if (error instanceof CostError) return undefined;
     throw error;
   }
-}
-
-/**
- * Each leader chooses a snapshot that includes all writes that it has acknowledged. A value is the same from its own revision up to
- * its snapshot, so the earliest snapshot usually serves all keys. Otherwise the latest one does, at which the others are read again.
- *
- * @param at 0 = the latest revision
- */
-async function getAtOneRevision(
-  reader: KeyspaceReader,
-  keys: readonly Uint8Array[],
-  at: number,
-): Promise<{ readonly results: readonly OpResult[]; readonly revision: Revision }> {
-  const results =
-    keys.length === 1
-      ? [await reader.get(keys[0], at)]
-      : await Promise.all(keys.map((key) => reader.get(key, at)));
-  const snapshots = results.map(({ snapshot }) => snapshot as Revision);
-  const earliest = Math.min(...snapshots) as Revision;
-  if (results.every(({ found, revision }, i) => snapshots[i] === earliest || (found && revision <= earliest)))
-    return { results, revision: earliest };
-  const latest = Math.max(...snapshots) as Revision;
-  const again = results.map(async (result, i) =>
-    snapshots[i] === latest ? result : reader.get(keys[i], latest),
-  );
-  return { results: await Promise.all(again), revision: latest };
-}
-
-function toRow(key: Uint8Array, { revision, contentType, expiresAtMs, lease, value }: OpResult): Row {
-  return {
-    key,
-    revision,
-    contentType: keyText(contentType),
-    expiresAtMs,
-    lease,
-    bytes: value,
-    start: 0,
-    end: value.length,
-    epoch: 0,
-  };
 }

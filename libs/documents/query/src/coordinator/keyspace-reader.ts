@@ -1,4 +1,4 @@
-import type { Pacing } from '@holdfast/expression';
+import type { Pacing, Row } from '@holdfast/expression';
 import {
   base64Url,
   type Clock,
@@ -7,6 +7,7 @@ import {
   EMPTY_BYTES,
   type KeyedMutex,
   type KeyInterval,
+  keyText,
   pureKernels,
   type Random,
   type Revision,
@@ -27,7 +28,7 @@ import { type ReadAt, SelectRun, spanOfResult } from './select-page.ts';
 import type { PagedResult, SortedRuns } from './sorted-runs.ts';
 import { type ResultPosition, stringifyWithBytes } from './statement-cursor.ts';
 import { choosePageRows, type GrantedRows, type StatementPage, type StatementRequest } from './statement.ts';
-import type { ReadStored, TransactionView } from './transaction-view.ts';
+import type { TransactionView } from './transaction-view.ts';
 import type { ReadAhead } from '../execute/run-sorter.ts';
 import type { BatchAdmission } from './batch-admission.ts';
 
@@ -189,7 +190,7 @@ export class KeyspaceReader {
       tenant: request.tenant,
       keyspace: this.rows.keyspace,
       explain: isAnalyzed,
-      transaction: this.#scope.transaction?.open(statement, this.#readStored),
+      transaction: this.#scope.transaction?.open(statement, this),
       firstPages: new Map<number, Uint8Array>(),
       answered: (result: OpResult): void => this.#answered(result),
     };
@@ -276,8 +277,41 @@ export class KeyspaceReader {
     return { revision, plan: { step: 'merge', from } };
   }
 
-  /** One row, at the snapshot that a query would read. @param revision 0 = the latest one */
-  get(key: Uint8Array, revision: number): Promise<OpResult> {
+  /**
+   * The rows of some keys at one snapshot, as a query would read them.
+   *
+   * Each leader chooses a snapshot that includes all writes that it has acknowledged. A value is the same from its own revision up to
+   * its snapshot, so the earliest snapshot usually serves all keys. Otherwise the latest one does, at which the others are read again.
+   *
+   * @param at 0 = the latest revision
+   */
+  async getRows(
+    keys: readonly Uint8Array[],
+    at: number,
+  ): Promise<{ readonly rows: readonly (Row | undefined)[]; readonly revision: Revision }> {
+    if (keys.length === 0) return { rows: [], revision: at as Revision };
+    const first =
+      keys.length === 1
+        ? [await this.#get(keys[0], at)]
+        : await Promise.all(keys.map((key) => this.#get(key, at)));
+    const snapshots = first.map(({ snapshot }) => snapshot as Revision);
+    const earliest = Math.min(...snapshots);
+    const isServed = first.every(
+      ({ found, revision }, i) => snapshots[i] === earliest || (found && revision <= earliest),
+    );
+    const revision = (isServed ? earliest : Math.max(...snapshots)) as Revision;
+    const results = isServed
+      ? first
+      : await Promise.all(
+          first.map(async (result, i) => (snapshots[i] === revision ? result : this.#get(keys[i], revision))),
+        );
+    return {
+      rows: results.map((result, i) => (result.found ? toRow(keys[i], result) : undefined)),
+      revision,
+    };
+  }
+
+  #get(key: Uint8Array, revision: number): Promise<OpResult> {
     const { keyspace } = this.rows;
     const operation = {
       kind: OpKind.get,
@@ -285,6 +319,8 @@ export class KeyspaceReader {
       key,
       ...this.#readAt(revision, this.#scope),
       pinned: true,
+      // A transaction must not take a weak default from its keyspace.
+      ...(this.#scope.transaction && { consistency: Consistency.strong }),
     };
     const check = (result: OpResult): OpResult => {
       this.#answered(result);
@@ -320,21 +356,6 @@ export class KeyspaceReader {
     return result;
   }
 
-  readonly #readStored: ReadStored = async (key, revision) => {
-    const { keyspaceId, deadlineMs, tenant } = this.#readAt(revision, this.#scope);
-    const get = {
-      kind: OpKind.get,
-      keyspace: this.rows.keyspace,
-      key,
-      revision,
-      keyspaceId,
-      deadlineMs,
-      tenant,
-    };
-    const result = await execute(this.#scope.transport, get, asIs, undefined);
-    return result.found ? { revision: result.revision, expiresAtMs: result.expiresAtMs } : undefined;
-  };
-
   #answered({ keyspaceId = 0 }: OpResult): void {
     this.id ||= keyspaceId;
     if (keyspaceId !== this.id) throw new HoldfastError('HF_KEYSPACE_NOT_FOUND');
@@ -354,4 +375,18 @@ export class KeyspaceReader {
       tenant,
     };
   }
+}
+
+function toRow(key: Uint8Array, { revision, contentType, expiresAtMs, lease, value }: OpResult): Row {
+  return {
+    key,
+    revision,
+    contentType: keyText(contentType),
+    expiresAtMs,
+    lease,
+    bytes: value,
+    start: 0,
+    end: value.length,
+    epoch: 0,
+  };
 }

@@ -1,5 +1,5 @@
 import { CostError, Pacer, STEPS_MAX } from '@holdfast/expression';
-import type { Clock, KeyedMutex, Random } from '@holdfast/io';
+import type { Clock, KeyedMutex, Random, Revision } from '@holdfast/io';
 import { capture, createRetryMutex, revisionRefusal, type Transport } from '@holdfast/transport';
 import { Consistency, hasCode, HoldfastError } from '@holdfast/wire';
 import { QueryRequestError } from '../bind/bindings.ts';
@@ -40,7 +40,7 @@ import {
   type StatementCursor,
 } from './statement-cursor.ts';
 import type { StatementPage, StatementRequest, StatementRunner } from './statement.ts';
-import { TransactionView } from './transaction-view.ts';
+import { PartialWritesError, TransactionView } from './transaction-view.ts';
 import type { ReadAhead } from '../execute/run-sorter.ts';
 
 import type { SelectPlan } from '../plan/select-plan.ts';
@@ -111,6 +111,7 @@ export class QueryCoordinator implements StatementRunner {
         return run();
       });
     } catch (error) {
+      if (error instanceof PartialWritesError) return NEEDS_ALL_WRITES;
       // Work that ends at a limit has not been charged.
       if (error instanceof CostError) this.#planningPacer.charge(STEPS_MAX);
       throw toApiError(error, cursor !== undefined);
@@ -194,6 +195,12 @@ export class QueryCoordinator implements StatementRunner {
     }
   }
 }
+
+const NEEDS_ALL_WRITES: StatementPage = {
+  rows: [],
+  revision: 0 as Revision,
+  transaction: { checks: [], scope: '', writes: [], needsAllWrites: true },
+};
 
 /** Most warnings of one page. */
 const WARNINGS_MAX = 8;

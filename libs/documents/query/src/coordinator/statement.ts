@@ -76,8 +76,15 @@ export type Repetition = Pick<StatementRequest, 'idempotencyKey' | 'idempotencyS
 
 /** What a statement needs to know of its transaction. */
 export interface TransactionState {
-  /** The pending puts and deletions, each with the name of its keyspace. All pages of a statement need the same ones. */
+  /**
+   * The pending steps for the keyspaces of the statement, each with the name of its keyspace, and those of one key in order. All
+   * pages of a statement need the same ones.
+   */
   readonly writes: readonly RequestedStep[];
+  /** `writes` has only the steps of the keys that are parameters, or elements of parameters. See {@link TransactionEffects.needsAllWrites}. */
+  readonly isPartial?: boolean | undefined;
+  /** The statement takes no key plan, so it returns no evaluated steps, and one check for each range instead of one for each key. */
+  readonly isChecked?: boolean | undefined;
   /** Only rows with these keys exist for the statement. An empty end is that of the keyspace. For `INSERT … SELECT`, it applies to the first keyspace of the query. */
   readonly interval?: KeyInterval | undefined;
   /**
@@ -97,8 +104,10 @@ export interface TransactionEffects {
   readonly scope: string;
   /** The time and the types with which the statement was bound, as an opaque text. */
   readonly pinned?: string | undefined;
-  /** Each replaces the pending write of its key. */
+  /** Each replaces all pending steps of its key. */
   readonly writes: readonly RequestedStep[];
+  /** The statement has not run, because it can see other keys than those of a request with `isPartial`. */
+  readonly needsAllWrites?: boolean | undefined;
 }
 
 /** The part of a keyspace that the caller can access. */

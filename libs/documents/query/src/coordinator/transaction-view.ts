@@ -3,6 +3,7 @@ import { ALL_KEYS, intersectSpans } from '@holdfast/index';
 import {
   base64Url,
   compareBytes,
+  decodeUtf8,
   EMPTY_BYTES,
   type KeyInterval,
   keyText,
@@ -13,14 +14,19 @@ import type { RequestedCheck, RequestedStep } from '@holdfast/transport';
 import {
   badRequest,
   Condition,
+  encodeSeenAnswer,
   HoldfastError,
   KEEP_TTL,
+  KEY_BYTES_MAX,
   OpKind,
+  PatchFlag,
   readSeenMatches,
+  type SeenAnswer,
   TRANSACTION_READS_MAX,
   TRANSACTION_STEPS_MAX,
 } from '@holdfast/wire';
 import type { PinnedBindings } from '../bind/bindings.ts';
+import { applySteps, isRelativeStep } from '../change/pending-steps.ts';
 import type { RowWrite } from '../change/row-writes.ts';
 import type { Place } from '../execute/gather.ts';
 import { SelectRunner } from '../execute/page.ts';
@@ -30,15 +36,26 @@ import type { ReadCheck } from '../message/page-response.ts';
 import type { SentStatement } from '../message/query-request.ts';
 import { deriveRowKeys } from '../plan/row-keys.ts';
 import { UNKNOWN } from '../plan/statistics.ts';
+import type { KeyspaceReader } from './keyspace-reader.ts';
 import { encodePinned } from './statement-cursor.ts';
 import type { GrantedRows, StatementRequest, TransactionEffects, TransactionState } from './statement.ts';
 import { toCheck, toStep } from './write-operation.ts';
 
-/** The stored version of a row at a revision; undefined if there is none. */
-export type ReadStored = (
-  key: Uint8Array,
-  revision: number,
-) => Promise<Pick<Row, 'revision' | 'expiresAtMs'> | undefined>;
+/** Reads the stored rows of one keyspace. */
+export type RowReader = Pick<KeyspaceReader, 'id' | 'getRows'>;
+
+/** A statement can see other keys than those whose steps its request has. */
+export class PartialWritesError extends Error {
+  override readonly name = 'PartialWritesError';
+}
+
+/** The keys whose steps a request with `isPartial` has: the parameters that are strings, and the strings in those that are arrays. */
+export function listParameterStrings(parameters: readonly string[]): ReadonlySet<string> {
+  const values = parameters.flatMap((json) => (/^\s*["[]/.test(json) ? (JSON.parse(json) as unknown) : []));
+  const isKey = (value: unknown): value is string =>
+    typeof value === 'string' && value.length <= KEY_BYTES_MAX && value.isWellFormed();
+  return new Set(values.filter(isKey));
+}
 
 /** The part of a transaction in one query to the ranges of a keyspace. */
 export interface TransactionQuery {
@@ -57,16 +74,21 @@ export interface TransactionQuery {
 export class TransactionView {
   /** See `TransactionState.readCommitted`. */
   readonly isReadCommitted: boolean;
+  readonly takesKeyPlans: boolean;
+  readonly #isPartial: boolean;
   readonly #request: StatementRequest;
   #interval: KeyInterval | undefined;
   readonly #pacing: Pacing;
-  /** The last write of each key, by keyspace and `keyText`. */
-  readonly #pending = new Map<string, Map<string, RequestedStep>>();
+  /** The steps of each key, by keyspace and `keyText`. */
+  readonly #pending = new Map<string, Map<string, RequestedStep[]>>();
   readonly #checks: RequestedCheck[] = [];
   readonly #writes: RequestedStep[] = [];
   /** The intervals of the checks. */
   readonly #scopes = new Set<string>();
   #reads = 0;
+  /** The steps of keys that have turned out to have no stored value. */
+  readonly #creating = new Set<readonly RequestedStep[]>();
+  #completeKeys: ReadonlySet<string> | undefined;
   #needsExpiry: boolean | undefined;
   #pinned: string | undefined;
 
@@ -74,13 +96,17 @@ export class TransactionView {
     this.isReadCommitted = state.readCommitted === true;
     if (this.isReadCommitted && state.writes.length > 0)
       throw badRequest('a statement with read_committed takes no pending writes');
+    this.takesKeyPlans = !this.isReadCommitted && state.isChecked !== true;
+    this.#isPartial = state.isPartial === true;
     this.#request = request;
     this.#interval = state.interval;
     this.#pacing = pacing;
     for (const step of state.writes) {
       const name = String(step.keyspace);
-      const steps = this.#pending.get(name) ?? new Map<string, RequestedStep>();
-      this.#pending.set(name, steps.set(keyText(step.key), step));
+      const keys = this.#pending.get(name) ?? new Map<string, RequestedStep[]>();
+      const steps = keys.get(keyText(step.key)) ?? [];
+      steps.push(step);
+      this.#pending.set(name, keys.set(keyText(step.key), steps));
     }
   }
 
@@ -110,23 +136,38 @@ export class TransactionView {
     return (rows) => restrictTo(interval, rows);
   }
 
-  open({ plan, keys }: SentStatement, readStored: ReadStored): TransactionQuery {
+  /** The pending steps of a key that the statement names. @throws PartialWritesError */
+  listSteps(keyspace: string, key: Uint8Array): readonly RequestedStep[] {
+    if (this.#isPartial) {
+      this.#completeKeys ??= listParameterStrings(this.#request.parameters);
+      if (!this.#completeKeys.has(decodeUtf8(key) ?? '')) throw new PartialWritesError();
+    }
+    return this.#pending.get(keyspace)?.get(keyText(key)) ?? [];
+  }
+
+  /** @throws PartialWritesError */
+  open({ plan, keys }: SentStatement, reader: RowReader): TransactionQuery {
+    if (this.#isPartial) throw new PartialWritesError();
     const { keyspace } = plan;
     const pending = [...(this.#pending.get(keyspace)?.values() ?? [])];
     const possible = pending.length === 0 ? [] : deriveRowKeys(plan, keys);
     this.#pacing.charge(pending.length * possible.length);
-    const steps = pending.filter(({ key }) => isAmong(key, possible));
-    const puts = steps.filter(({ kind }) => kind === OpKind.put).sort((a, b) => compareBytes(a.key, b.key));
+    const written = pending
+      .map((steps) => ({ key: steps[0].key, steps }))
+      .filter(({ key }) => isAmong(key, possible));
+    const puts = written
+      .filter(({ steps }) => steps.at(-1)?.kind !== OpKind.delete)
+      .sort((a, b) => compareBytes(a.key, b.key));
     const createPlace = (revision: number): Place => {
       const runner = new SelectRunner(plan, keys);
-      const source = new PendingRows(puts, this.#pacing, (step) =>
-        this.#toRow(keyspace, step, (key) => readStored(key, revision)),
+      const source = new PendingRows(puts, this.#pacing, ({ key, steps }) =>
+        this.applySteps(steps, () => this.readChecked(reader, keyspace, key, revision)),
       );
       const unlimited = { readsMax: Number.POSITIVE_INFINITY, readBytesMax: Number.POSITIVE_INFINITY };
       return { page: (request) => runner.run(source, NO_INDEXES, { ...request, ...unlimited }) };
     };
     return {
-      hidden: steps.map(({ key }) => key),
+      hidden: written.map(({ key }) => key),
       own: puts.length === 0 ? undefined : createPlace,
       record: ({ key, value }, revision) => {
         if (this.isReadCommitted) return;
@@ -143,11 +184,65 @@ export class TransactionView {
     if (this.isReadCommitted) this.#checks.push(...writes.map((write) => ({ ...toCheck(write), keyspace })));
     for (const write of writes) {
       const step = { ...toStep(write), keyspace };
-      const earlier =
-        write.kind === 'update' ? this.#pending.get(keyspace)?.get(keyText(write.key)) : undefined;
-      // The time to live of a pending write has not begun.
-      this.#writes.push(earlier ? { ...earlier, value: step.value, contentType: step.contentType } : step);
+      const { kind, key, value, contentType } = step;
+      const steps = write.kind === 'update' ? this.#pending.get(keyspace)?.get(keyText(key)) : undefined;
+      this.#writes.push(
+        steps ? { kind, keyspace, key, value, contentType, ...this.#findLifetime(steps) } : step,
+      );
     }
+  }
+
+  /** The options of a put that takes the place of these steps. Their time to live has not begun. */
+  #findLifetime(steps: readonly RequestedStep[]): Pick<RequestedStep, 'ttlMs' | 'lease' | 'patchFlags'> {
+    const at = steps.findLastIndex((step) => !keepsExpiry(step));
+    if (at === -1 && !this.#creating.has(steps)) return { patchFlags: KEEP_TTL };
+    const { ttlMs, lease } = steps[at === -1 || steps[at].kind === OpKind.delete ? at + 1 : at];
+    return { ttlMs, lease };
+  }
+
+  /** @param stored the row at the snapshot, if there is one */
+  checkRow(keyspace: string, key: Uint8Array, stored: Row | undefined, seen: SeenAnswer): void {
+    const [revision, value] = [stored?.revision ?? 0, encodeSeenAnswer(seen)];
+    this.#add({ keyspace, key, condition: Condition.sameAnswer, revision, value }, key, 1);
+  }
+
+  /** A stored row, which must be unchanged at the commit. */
+  async readChecked(
+    reader: RowReader,
+    keyspace: string,
+    key: Uint8Array,
+    revision: number,
+  ): Promise<Row | undefined> {
+    const [stored] = (await reader.getRows([key], revision)).rows;
+    this.checkRow(keyspace, key, stored, { keyspace: reader.id, digest: EMPTY_BYTES, program: EMPTY_BYTES });
+    return stored;
+  }
+
+  /**
+   * A row after its pending steps.
+   *
+   * @param readStored called if the result depends on the stored row
+   * @throws HoldfastError if a step fails, or the statement needs an expiry that is not known yet
+   */
+  async applySteps(
+    steps: readonly RequestedStep[],
+    readStored: () => Promise<Row | undefined>,
+  ): Promise<Row | undefined> {
+    const from = steps.findLastIndex((step) => !isRelativeStep(step));
+    const base = from === -1 ? await readStored() : undefined;
+    if (from === -1 && base === undefined) this.#creating.add(steps);
+    const row = await applySteps(base, steps.slice(Math.max(0, from)), this.#pacing);
+    if (row === undefined) return row;
+    this.#needsExpiry ??= parseQuery(this.#request.text).rowColumns.has('_expires_at');
+    if (!this.#needsExpiry) return row;
+    const setting = steps.findLast((step) => !keepsExpiry(step));
+    const { ttlMs, lease } = setting ?? {};
+    if (ttlMs === 'never' || ttlMs === 0 || lease !== undefined) return { ...row, expiresAtMs: 0 };
+    const stored = setting === undefined && from !== -1 ? await readStored() : base;
+    if (setting === undefined && stored !== undefined) return { ...row, expiresAtMs: stored.expiresAtMs };
+    throw badRequest(
+      'the statement uses _expires_at, but reads a row whose time to live begins at the commit of the transaction',
+    );
   }
 
   /** @throws HoldfastError `HF_QUERY_TOO_LARGE` as soon as the transaction could not commit */
@@ -159,26 +254,12 @@ export class TransactionView {
     const detail = `the statements of a transaction read at most ${TRANSACTION_READS_MAX} rows and entries, in ${TRANSACTION_STEPS_MAX} requests to ranges (each granted prefix counts as one): use an index, or a condition on _key`;
     throw new HoldfastError('HF_QUERY_TOO_LARGE', { detail });
   }
+}
 
-  async #toRow(
-    keyspace: string,
-    step: RequestedStep,
-    readStored: (key: Uint8Array) => ReturnType<ReadStored>,
-  ): Promise<Row> {
-    const { key, value: bytes = EMPTY_BYTES, contentType = EMPTY_BYTES, ttlMs, lease, patchFlags } = step;
-    const place = { bytes, start: 0, end: bytes.length, epoch: 0 };
-    const row = { key, revision: 0, contentType: keyText(contentType), expiresAtMs: 0, ...place };
-    if (ttlMs === 'never' || ttlMs === 0 || lease !== undefined) return row;
-    this.#needsExpiry ??= parseQuery(this.#request.text).rowColumns.has('_expires_at');
-    if (!this.#needsExpiry) return row;
-    const stored = patchFlags === KEEP_TTL ? await readStored(key) : undefined;
-    if (stored === undefined)
-      throw badRequest(
-        'the statement uses _expires_at, but reads a row whose time to live begins at the commit of the transaction',
-      );
-    this.#add({ keyspace, key, condition: Condition.revisionEquals, revision: stored.revision }, key, 1);
-    return { ...row, expiresAtMs: stored.expiresAtMs };
-  }
+/** Whether a step leaves the expiry of an existing row as it is. */
+function keepsExpiry({ kind, patchFlags = 0, lease }: RequestedStep): boolean {
+  const flags = PatchFlag.keepsExpiry | PatchFlag.statement;
+  return kind === OpKind.increment ? lease === undefined : (patchFlags & flags) !== 0;
 }
 
 /** The part of the rows in an interval, whose empty end is that of the keyspace. */
@@ -196,14 +277,23 @@ export function restrictTo(interval: KeyInterval | undefined, rows: GrantedRows)
 
 const NO_INDEXES = { rows: UNKNOWN, indexes: [] };
 
-/** The pending puts of a keyspace as rows. */
+interface WrittenKey {
+  readonly key: Uint8Array;
+  readonly steps: readonly RequestedStep[];
+}
+
+/** The keys of a keyspace that have a value after their pending steps, as rows. */
 class PendingRows implements Source {
-  readonly #puts: readonly RequestedStep[];
+  readonly #puts: readonly WrittenKey[];
   readonly #pacing: Pacing;
-  readonly #toRow: (step: RequestedStep) => Promise<Row>;
+  readonly #toRow: (written: WrittenKey) => Promise<Row | undefined>;
 
   /** @param puts in the order of their keys */
-  constructor(puts: readonly RequestedStep[], pacing: Pacing, toRow: (step: RequestedStep) => Promise<Row>) {
+  constructor(
+    puts: readonly WrittenKey[],
+    pacing: Pacing,
+    toRow: (written: WrittenKey) => Promise<Row | undefined>,
+  ) {
     this.#puts = puts;
     this.#pacing = pacing;
     this.#toRow = toRow;
@@ -220,10 +310,12 @@ class PendingRows implements Source {
       },
       next: () => false,
       load: async () => {
-        if (this.#pacing.isOver) await this.#pacing.wait();
-        const step = left.pop();
-        current = step && (await this.#toRow(step));
-        return current !== undefined;
+        for (let next = left.pop(); next !== undefined; next = left.pop()) {
+          if (this.#pacing.isOver) await this.#pacing.wait();
+          current = await this.#toRow(next);
+          if (current !== undefined) return true;
+        }
+        return false;
       },
       close: () => undefined,
     };

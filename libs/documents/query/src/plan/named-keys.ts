@@ -16,6 +16,12 @@ export function findNamedKeys(where: Expression | undefined): readonly Uint8Arra
   return keys.every(({ length }) => length > 0 && length <= KEY_BYTES_MAX) ? keys : undefined;
 }
 
+/** The rest of a condition, for a row whose key satisfies it. */
+export function withoutNamedKeys(where: Expression | undefined): Expression | undefined {
+  const operands = listConjuncts(where).filter((conjunct) => listKeyTexts(conjunct) === undefined);
+  return operands.length > 1 ? { kind: 'and', at: 0, operands } : operands.at(0);
+}
+
 function listKeyTexts(condition: Expression): readonly string[] | undefined {
   if (condition.kind === 'in') return readKeyTexts(condition.operand, condition.items);
   if (condition.kind !== 'comparison' || condition.operator !== '=') return undefined;

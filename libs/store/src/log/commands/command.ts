@@ -14,7 +14,7 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * put            tree key            stored value
  * delete, get    tree key
  * increment      tree key            i64 delta | u64 expiry of a counter that begins, ms since 1970, 0 = never
- * check          tree key            value to compare with (`valueEquals`), `SeenRows`, `SeenMatches`, or an expression (`matches`)
+ * check          tree key            value to compare with (`valueEquals`), `SeenRows`, `SeenMatches`, `SeenAnswer`, or an expression (`matches`)
  * transaction                        u16 checks | u16 success | u16 failure: numbers of its steps, which follow
  * idempotencyKey idempotency key     fingerprint | u64 expiry, ms since 1970: applies to the next op
  * expire         expiry key          condition revision: the version to remove
@@ -137,6 +137,8 @@ export const ConditionKind = {
   matches: 6,
   /** Of an interval, like `sameRows`. */
   sameMatches: 7,
+  /** The key has the same revision, or a program gives the same answer for it. */
+  sameAnswer: 8,
 } as const;
 export type ConditionKind = (typeof ConditionKind)[keyof typeof ConditionKind];
 

@@ -15,6 +15,7 @@ const CONDITIONS: Readonly<Record<Condition, ConditionKind>> = {
   [Condition.sameRows]: ConditionKind.sameRows,
   [Condition.matches]: ConditionKind.matches,
   [Condition.sameMatches]: ConditionKind.sameMatches,
+  [Condition.sameAnswer]: ConditionKind.sameAnswer,
 };
 
 /** The number of a protocol condition in the log. */

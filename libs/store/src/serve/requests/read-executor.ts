@@ -25,6 +25,7 @@ import type { Ranges } from '../../range/ranges.ts';
 import type { JointReads } from '../query/multi-range-pages.ts';
 import { QueryExecutor, toQueryRefusal } from '../query/query-executor.ts';
 import type { SourceView } from '../query/tree-source.ts';
+import type { RangeDescriptor } from '../../range/state/descriptor.ts';
 import type { Replica } from '../../range/replica.ts';
 import { readExpiry, readStoredValue, type StoredValue } from '../../base/stored-value.ts';
 import { dataKey, encodeRecordKey } from '../../base/tree-keys.ts';
@@ -91,6 +92,8 @@ export class ReadExecutor implements ReadServer {
   readonly #pages: AdmissionQueue;
   readonly #background: AdmissionQueue;
   readonly #large: LargeReads;
+  /** The latest revision that a round has closed, by the descriptor that its range had then. */
+  readonly #closed = new WeakMap<RangeDescriptor, number>();
 
   constructor(
     context: ReadContext,
@@ -162,6 +165,8 @@ export class ReadExecutor implements ReadServer {
       void this.#readIndex.observeClocks().then(() => this.#executeLater(call, op, replica));
       return;
     }
+    if (reader.kind(op) === OpKind.get && revision !== 0 && this.#servesClosed(call, op, replica, revision))
+      return;
     const isScan = reader.kind(op) === OpKind.scan;
     if (isScan && revision !== 0 && !hasClocks && this.#servesConfirmed(call, op, replica, revision)) return;
     const round = rounds.of(this, call, replica);
@@ -179,6 +184,25 @@ export class ReadExecutor implements ReadServer {
     const isOfIndex =
       reader.kind(op) === OpKind.scan && this.#catalog.nameFreedAt(reader.keyspaceId(op)) === undefined;
     return isOfIndex || showsOtherRanges(reader, op, replica);
+  }
+
+  closed({ descriptor }: Replica, revision: number): void {
+    this.#closed.set(descriptor, Math.max(revision, this.#closed.get(descriptor) ?? 0));
+  }
+
+  /** The state at a closed revision is final, so a get of a transaction's snapshot needs no round of its own. */
+  #servesClosed(call: DataCall, op: number, replica: Replica, revision: number): boolean {
+    const closed = Math.max(replica.closedRevision, this.#closed.get(replica.descriptor) ?? 0);
+    if (revision > closed || replica.isMerging) return false;
+    const nowMs = this.revisionTimeMs(revision);
+    this.serve(call, op, replica, {
+      served: Consistency.strong,
+      stalenessMs: 0,
+      nowMs,
+      revision,
+      flags: AnswerFlag.leader,
+    });
+    return true;
   }
 
   /** A later page of a listing, whose range may have been confirmed together with the first one. */

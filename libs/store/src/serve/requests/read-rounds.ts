@@ -69,6 +69,8 @@ export class StrongReadGroup implements RangeReadWaiter {
     };
     const monotonicMs = this.#executor.monotonicMs();
     this.#call.readableMs = monotonicMs;
+    if (this.#pinned !== 0 && this.replica.descriptor === this.#descriptor)
+      this.#executor.closed(this.replica, this.#pinned);
     for (const op of this.ops) {
       // During the round, clients may have stopped waiting.
       if (!this.#call.stillWants(op, monotonicMs)) continue;

@@ -30,5 +30,7 @@ export interface ReadServer {
   revisionTimeMs(revision: number): number;
   /** Never throws: an exception ends the read. */
   serve(call: DataCall, op: number, replica: Replica, view: ReadView): void;
+  /** A round has ended after which the replica has every write up to this revision, and no leader can add one. */
+  closed(replica: Replica, revision: number): void;
   monotonicMs(): number;
 }

@@ -2,6 +2,7 @@
 import { MUST_MATCH } from '@holdfast/expression';
 import { PatchFlag } from '@holdfast/wire';
 import {
+  answerCheck,
   type Command,
   condition,
   createIndex,
@@ -213,7 +214,7 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
     put(['{}', '{}'], 'application/ld+json', YEAR_2100_MS),
     statement('UPDATE k SET a = [_key, _revision, _content_type, _expires_at] WHERE TRUE', ['0']),
     statement(
-      '[6,[],["update",[],[[["a"],["column","key bytes"]],[["b"],["call","COALESCE",[["column","lease id"],0]]]],[],[]]]',
+      '[6,[],[["update",[],[[["a"],["column","key bytes"]],[["b"],["call","COALESCE",[["column","lease id"],0]]]],[],[]]]]',
       ['1'],
     ),
   ],
@@ -291,6 +292,22 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
     readCheck('t = u', 4, { index: 1 }),
     readCheck('t = u', 4, { keyspace: 99 }),
     readCheck('t = u', 4, { newestRevision: 15 }),
+  ],
+  'checks of answers': [
+    put(['{"a":1,"b":2.0}', '{"a":1,"b":2}', '{"a":0,"b":2.0}', '{"a":1,"b":null}', '{"a":1}']),
+    ...['{"a":1,"b":2.0,"c":3}', '{"a":1}', '{"a":0}', undefined].map((seen) =>
+      answerCheck('SELECT b, a + 1 AS c FROM k WHERE a > 0', seen),
+    ),
+    answerCheck('SELECT b FROM k', '{"b":2}', { keyspace: 99 }),
+    answerCheck('', undefined, { revision: 11 }),
+    answerCheck('', undefined, { revision: 0 }),
+    answerCheck('[', undefined),
+  ],
+  'several changes of a row': [
+    put(['{"n":1}', '{"n":5}']),
+    statement('UPDATE k SET n = n + 1 WHERE TRUE; UPDATE k SET m = n, r = _revision WHERE n < 5', ['0', '1']),
+    statement('UPDATE k SET n = 7 WHERE TRUE; UPDATE k SET n = 8 WHERE n < 5', ['0'], MUST_MATCH),
+    statement('UPDATE k SET n = 7 WHERE TRUE; DELETE FROM k WHERE n = 7', ['1']),
   ],
   'merge patches': [
     put(DOCUMENTS),

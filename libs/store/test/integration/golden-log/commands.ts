@@ -1,11 +1,15 @@
 /** Builds the commands of new cases, with the compiler of the current release. */
 import { encodeSchemaJson } from '@holdfast/catalog';
 import {
+  ANSWER_PROGRAM,
   type Change,
   CHANGE_PROGRAM,
   Compiler,
+  compileRowQuery,
+  createDocumentBudget,
   encodeRowFilter,
   FieldList,
+  type Row,
   RowOrder,
   RowView,
   toGuard,
@@ -23,6 +27,8 @@ import {
 } from '@holdfast/query';
 import { createDefinition, type KeySchema } from '@holdfast/schema';
 import {
+  ANSWER_DIGEST_BYTES,
+  encodeSeenAnswer,
   encodeSeenMatches,
   encodeStatementStep,
   FINGERPRINT_BYTES,
@@ -116,11 +122,15 @@ export function condition(text: string, keys: readonly string[]): Command {
   ];
 }
 
-function compileChange(text: string): Change {
-  const { change } = planStatement(
+function plan(text: string): ReturnType<typeof planStatement> {
+  return planStatement(
     text,
     bindStatement(parseQuery(text), { parameters: [], nowMs: 0, types: TYPES }).statement,
   );
+}
+
+function compileChange(text: string): Change {
+  const { change } = plan(text);
   assert(change !== undefined, 'ranges can evaluate the statement');
   return change;
 }
@@ -134,7 +144,9 @@ export function statement(
   return [
     text,
     (command) => {
-      const program = isProgram(text) ? utf8(text) : CHANGE_PROGRAM.encode(compileChange(text));
+      const program = isProgram(text)
+        ? utf8(text)
+        : CHANGE_PROGRAM.encode(text.split('; ').map(compileChange));
       const returned = text.startsWith('DELETE') ? PatchFlag.returnsOld : PatchFlag.returnsNew;
       command.transaction(0, keys.length, 0);
       for (const [i, key] of keys.entries()) {
@@ -153,17 +165,13 @@ function computeGuard(change: Change, key: string, bytes: Uint8Array): Uint8Arra
   const fields = new FieldList();
   const order = new RowOrder(new Compiler(fields), change.orderBy);
   const view = new RowView(fields);
-  view.load({
-    key: utf8(key),
-    revision: 1,
-    contentType: JSON_TYPE,
-    expiresAtMs: 0,
-    bytes,
-    start: 0,
-    end: bytes.length,
-    epoch: 0,
-  });
+  view.load(toRow(key, bytes));
   return toGuard(order.of(view));
+}
+
+function toRow(key: string, bytes: Uint8Array): Row {
+  const place = { bytes, start: 0, end: bytes.length, epoch: 0 };
+  return { key: utf8(key), revision: 1, contentType: JSON_TYPE, expiresAtMs: 0, ...place };
 }
 
 /** A transaction that requires a condition to select `count` rows, none of which is newer than the revision. The defaults fit `t = u`. */
@@ -194,6 +202,45 @@ export function readCheck(
         encodeSeenMatches({ keyspace, count, reads, newestRevision, endKey: EMPTY_BYTES, filter, spans }),
       );
       command.increment(KEYSPACE + 1, utf8('commits'), 1);
+    },
+  ];
+}
+
+/**
+ * For each of six keys, a transaction that requires the answer that a SELECT has for a document.
+ *
+ * @param text empty for a check of the revision alone
+ */
+export function answerCheck(
+  text: string,
+  document: string | undefined,
+  options: { revision?: number; keyspace?: number } = {},
+): Command {
+  const { revision = 1, keyspace = KEYSPACE } = options;
+  return [
+    `${text} as for ${document} ${JSON.stringify(options)}`,
+    (command) => {
+      let seen = { program: utf8(text), digest: new Uint8Array(ANSWER_DIGEST_BYTES) as Uint8Array };
+      if (text.startsWith('SELECT')) {
+        const { where, items } = plan(text).plan;
+        const query = { where, items: items.map(({ expression }) => expression) };
+        const row = document === undefined ? undefined : toRow('', utf8(document));
+        seen = {
+          program: ANSWER_PROGRAM.encode(query),
+          digest: compileRowQuery(query)(row, createDocumentBudget('it')),
+        };
+      }
+      for (const key of '012345') {
+        command.transaction(1, 1, 0);
+        command.check(
+          KEYSPACE,
+          utf8(key),
+          ConditionKind.sameAnswer,
+          revision,
+          encodeSeenAnswer({ ...seen, keyspace }),
+        );
+        command.increment(KEYSPACE + 1, utf8(`held ${key}`), 1);
+      }
     },
   ];
 }

@@ -484,7 +484,8 @@ class AsyncTransaction:
             async with self._statement_mutex:
                 writes = list(self._writes.values()) if writes is None else writes
                 page = await self._send_statement(
-                    body | {"transaction": {"writes": writes, **(interval or {})}}, keeps_digits
+                    body | {"transaction": {"writes": writes, "checked": True, **(interval or {})}},
+                    keeps_digits,
                 )
                 self._open()
                 effects = page["transaction"]

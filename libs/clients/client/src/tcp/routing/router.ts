@@ -23,6 +23,7 @@ import {
   keyspaceNotFound,
   LEADERLESS_RANGE,
   mayCreateKey,
+  omitRepeatedStatements,
   OpKind,
   StepKind,
   type Transaction,
@@ -411,7 +412,7 @@ function resolveTransaction(
       revision: revision ?? 0,
       value: value ?? EMPTY_BYTES,
     })),
-    success: success.map(step),
+    success: omitRepeatedStatements(success.map(step)),
     failure: failure.map(step),
   };
   return known ? transaction : undefined;

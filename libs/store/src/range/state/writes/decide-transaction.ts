@@ -85,9 +85,13 @@ export class TransactionEvaluator {
       return result === true;
     };
     const { revision } = live;
-    if (check.condition !== ConditionKind.matches) return conclude(holds(check, live));
+    const isOfAnswer = check.condition === ConditionKind.sameAnswer;
+    if (!isOfAnswer && check.condition !== ConditionKind.matches) return conclude(holds(check, live));
     this.#budget ??= createDocumentBudget('checking the conditions');
-    return after(this.#documents.matches(check, live, this.#budget), conclude);
+    const result = isOfAnswer
+      ? this.#documents.hasSameAnswer(check, live, this.#budget)
+      : this.#documents.matches(check, live, this.#budget);
+    return after(result, conclude);
   }
 
   #perform(ownFailedCheck: number | undefined): Decision | Promise<Decision> {

@@ -3,6 +3,7 @@ import {
   applyPatch,
   CostError,
   DOCUMENT_STEPS_MAX,
+  givesSameAnswer,
   matchesCondition,
   type Pacing,
   PatchError,
@@ -11,7 +12,7 @@ import {
   type WorkBudget,
   ProgramError,
 } from '@holdfast/expression';
-import { describeViolation, isJsonType, PatchFlag, FINGERPRINT_BYTES } from '@holdfast/wire';
+import { describeViolation, isJsonType, PatchFlag, FINGERPRINT_BYTES, readSeenAnswer } from '@holdfast/wire';
 import {
   markPlainJson,
   readStoredValue,
@@ -81,6 +82,7 @@ export class DocumentWork {
     const isConcerned = ({ kind, condition, key }: Step): boolean =>
       kind === MutationKind.patch ||
       condition === ConditionKind.matches ||
+      condition === ConditionKind.sameAnswer ||
       this.validator.has(decodeKeyspaceId(key));
     return [checks, success, failure].some((steps) => steps.some(isConcerned)) ? 'postponed' : undefined;
   }
@@ -109,6 +111,22 @@ export class DocumentWork {
     this.#steps += budget.steps - before;
     this.#pacing.charge(typeof result === 'boolean' ? budget.steps - before : COMMAND_DOCUMENT_STEPS);
     return this.#pacing.isOver ? this.#pacing.wait().then(() => result) : result;
+  }
+
+  /** Whether a check with a `SeenAnswer` holds. Its program runs only if the row has been written since it was read. */
+  hasSameAnswer(
+    { key, value, conditionRevision }: Step,
+    live: LiveVersion,
+    budget: WorkBudget,
+  ): boolean | Promise<boolean> {
+    const seen = readSeenAnswer(value);
+    if (seen.keyspace !== decodeKeyspaceId(key)) return false;
+    if (live.revision === conditionRevision) return true;
+    const before = budget.steps;
+    const isSame = givesSameAnswer(seen, toRow(key, live), budget);
+    this.#steps += budget.steps - before;
+    this.#pacing.charge(budget.steps - before);
+    return this.#pacing.isOver ? this.#pacing.wait().then(() => isSame) : isSame;
   }
 
   /**

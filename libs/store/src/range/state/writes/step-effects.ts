@@ -21,6 +21,7 @@ export function holds(check: Step, live: LiveVersion): boolean {
     case ConditionKind.valueEquals:
       return live.value !== undefined && equalBytes(readStoredValue(live.value).value, check.value);
     case ConditionKind.matches:
+    case ConditionKind.sameAnswer:
     case ConditionKind.sameRows:
     case ConditionKind.sameMatches:
       throw new Error('expressions and the rows of intervals are checked elsewhere');

@@ -230,10 +230,10 @@ const Variant_7532 = is.object({
   tenant: is.number,
   trace: OperationTrace_d852,
 }, 'key', 'keyspace', 'kind');
-const Variant_51d7 = is.object({
+const Variant_533a = is.object({
   afterRevision: is.number,
   beforeRevision: is.number,
-  condition: is.oneOf(0, 1, 2, 3, 4, 5, 6, 7),
+  condition: is.oneOf(0, 1, 2, 3, 4, 5, 6, 7, 8),
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
   contentType: is.byteArray,
   context: is.byteArray,
@@ -263,10 +263,10 @@ const Variant_51d7 = is.object({
   value: is.byteArray,
   where: is.byteArray,
 }, 'key', 'keyspace', 'kind');
-const Variant_ee27 = is.object({
+const Variant_0e1b = is.object({
   afterRevision: is.number,
   beforeRevision: is.number,
-  condition: is.oneOf(0, 1, 2, 3, 4, 5, 6, 7),
+  condition: is.oneOf(0, 1, 2, 3, 4, 5, 6, 7, 8),
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
   context: is.byteArray,
   deadlineMs: is.number,
@@ -291,10 +291,10 @@ const Variant_ee27 = is.object({
   trace: OperationTrace_d852,
   where: is.byteArray,
 }, 'key', 'keyspace', 'kind');
-const Variant_8cbe = is.object({
+const Variant_fa6f = is.object({
   afterRevision: is.number,
   beforeRevision: is.number,
-  condition: is.oneOf(0, 1, 2, 3, 4, 5, 6, 7),
+  condition: is.oneOf(0, 1, 2, 3, 4, 5, 6, 7, 8),
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
   context: is.byteArray,
   deadlineMs: is.number,
@@ -321,10 +321,10 @@ const Variant_8cbe = is.object({
   ttlMs: REFINED['Ttl'],
   value: is.byteArray,
 }, 'key', 'keyspace', 'kind', 'value');
-const Variant_f4a1 = is.object({
+const Variant_d512 = is.object({
   afterRevision: is.number,
   beforeRevision: is.number,
-  condition: is.oneOf(0, 1, 2, 3, 4, 5, 6, 7),
+  condition: is.oneOf(0, 1, 2, 3, 4, 5, 6, 7, 8),
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
   context: is.byteArray,
   deadlineMs: is.number,
@@ -384,8 +384,8 @@ const MessageStep_0ed1 = is.object({
   keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
   name: is.unicode,
 }, 'id', 'keyspace', 'name');
-const RequestedCheck_0c82 = is.object({
-  condition: is.oneOf(0, 1, 2, 3, 4, 5, 6, 7),
+const RequestedCheck_288e = is.object({
+  condition: is.oneOf(0, 1, 2, 3, 4, 5, 6, 7, 8),
   isRequired: is.boolean,
   key: is.byteArray,
   keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
@@ -424,17 +424,17 @@ const Object_928e = is.object({
   keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
   name: is.unicode,
 }, 'delayMs', 'id', 'keyspace', 'name');
-const TransactionRequest_acd9 = is.object({
+const TransactionRequest_a306 = is.object({
   acknowledge: is.arrayOf(Delivery_a085),
   cancel: is.arrayOf(MessageStep_0ed1),
-  checks: is.arrayOf(RequestedCheck_0c82),
+  checks: is.arrayOf(RequestedCheck_288e),
   enqueue: is.arrayOf(Object_3ae3),
   failure: is.arrayOf(RequestedStep_4159),
   fences: is.arrayOf(REFINED['Fence']),
   reschedule: is.arrayOf(Object_928e),
   success: is.arrayOf(RequestedStep_4159),
 }, 'checks', 'failure', 'success');
-const Variant_2844 = is.object({
+const Variant_a920 = is.object({
   afterRevision: is.number,
   beforeRevision: is.number,
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
@@ -458,7 +458,7 @@ const Variant_2844 = is.object({
   repeatedSince: is.number,
   tenant: is.number,
   trace: OperationTrace_d852,
-  transaction: TransactionRequest_acd9,
+  transaction: TransactionRequest_a306,
 }, 'key', 'keyspace', 'kind', 'transaction');
 const Variant_dbbf = is.object({
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
@@ -531,7 +531,7 @@ const Variant_8ed3 = is.object({
   trace: OperationTrace_d852,
   value: is.byteArray,
 }, 'key', 'keyspace', 'kind', 'value');
-const Variants_786a = is.byKind({
+const Variants_81f4 = is.byKind({
   10: Variant_3b63,
   11: Variant_3b63,
   12: Variant_5651,
@@ -541,17 +541,17 @@ const Variants_786a = is.byKind({
   16: Variant_8ed3,
   17: Variant_3b63,
   18: Variant_3b63,
-  19: Variant_f4a1,
+  19: Variant_d512,
   1: Variant_9fb4,
   20: Variant_3b63,
   21: Variant_5651,
   22: Variant_3b63,
-  2: Variant_51d7,
-  3: Variant_ee27,
+  2: Variant_533a,
+  3: Variant_0e1b,
   4: Variant_9fb4,
   5: Variant_7532,
-  6: Variant_8cbe,
-  7: Variant_2844,
+  6: Variant_fa6f,
+  7: Variant_a920,
   8: Variant_5365,
   9: Variant_dbbf,
 });
@@ -567,13 +567,15 @@ const KeyInterval_7c83 = is.object({
   end: is.byteArray,
   start: is.byteArray,
 }, 'end', 'start');
-const TransactionState_7e2b = is.object({
+const TransactionState_c195 = is.object({
   interval: KeyInterval_7c83,
+  isChecked: is.boolean,
+  isPartial: is.boolean,
   pinned: is.unicode,
   readCommitted: is.boolean,
   writes: is.arrayOf(RequestedStep_4159),
 }, 'writes');
-const StatementRequest_827b = is.object({
+const StatementRequest_c99b = is.object({
   atomic: is.oneOf(false),
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
   cursor: is.unicode,
@@ -596,7 +598,7 @@ const StatementRequest_827b = is.object({
   signal: AbortSignalLike_a4c7,
   tenant: is.number,
   text: is.unicode,
-  transaction: TransactionState_7e2b,
+  transaction: TransactionState_c195,
 }, 'parameters', 'text');
 const DeliveryMeter_a49d = is.implementing('of the type DeliveryMeter', 'payForMessage', 'refundDeliveries');
 const WriteOptions_5b4a = is.object({
@@ -1127,6 +1129,11 @@ const DeleteRangeCallOptions_ae62 = is.object({
   signal: AbortSignalLike_a4c7,
   start: is.explicit(REFINED['Key']),
 });
+const IncrementStepOptions_79ec = is.object({
+  lease: is.explicit(REFINED['LeaseReference']),
+  returning: is.oneOf("new"),
+  ttlMs: REFINED['Ttl'],
+});
 const Pick_b9f1 = is.object({
   end: REFINED['Key'],
   limit: REFINED['ScanCallOptions.limit'],
@@ -1307,11 +1314,11 @@ export const CLIENT = {
   queues: throws({ options: is.optional(Object_81b1) }),
   batch: throws({  }),
   operation: rejects({ idempotencyKey: is.unicode, options: is.optional(CallOptions_1bec) }),
-  execute: rejects({ operation: Variants_786a, signal: is.optional(AbortSignalLike_a4c7) }),
+  execute: rejects({ operation: Variants_81f4, signal: is.optional(AbortSignalLike_a4c7) }),
   watch: throws({ query: WatchQuery_80fe, sink: WatchSink_0357 }),
 };
 export const STATEMENTS = {
-  page: rejects({ request: StatementRequest_827b }),
+  page: rejects({ request: StatementRequest_c99b }),
 };
 export const COORDINATION = {
   grantLease: rejects({ ttlMs: is.number, options: is.optional(WriteOptions_5b4a) }),
@@ -1500,7 +1507,7 @@ export const TRANSACTION_KEYS = {
   set: throws({ key: REFINED['key: Key'], value: is.anything, options: is.optional(SetStepOptions_f683) }),
   update: rejects({ key: REFINED['key: Key'], changes: is.anything, options: is.optional(PatchStepOptions_59a5) }),
   patch: rejects({ key: REFINED['key: Key'], operations: REFINED['readonly PatchOperation<T>[]'], options: is.optional(PatchStepOptions_59a5) }),
-  increment: rejects({ key: REFINED['key: Key'], delta: is.optional(REFINED['increment(delta)']), options: is.optional(Pick_a75a) }),
+  increment: rejects({ key: REFINED['key: Key'], delta: is.optional(REFINED['increment(delta)']), options: is.optional(IncrementStepOptions_79ec) }),
   delete: throws({ key: REFINED['key: Key'] }),
   scan: throws({ options: is.optional(Pick_b9f1) }),
 };
@@ -1558,10 +1565,10 @@ export const REPLICAS = {
   compact: rejects({ keyspace: REFINED['KeyspaceId'], node: REFINED['NodeId'], name: is.unicode, options: is.optional(CallOptions_1bec) }),
   skipEntry: rejects({ range: REFINED['RangeId'], entry: REFINED['skipEntry(entry)'], options: is.optional(SkipEntryOptions_dca3) }),
 };
-export const SUBMIT = throws({ operation: Variants_786a, sink: OpSink_566c, tag: is.optional(is.number) });
+export const SUBMIT = throws({ operation: Variants_81f4, sink: OpSink_566c, tag: is.optional(is.number) });
 export const IN_ORDER = {
   cancel: throws({ ticket: REFINED['cancel(ticket)'], serial: is.number, cause: is.anything }),
-  submit: throws({ operation: Variants_786a, sink: OpSink_566c, tag: is.number }),
+  submit: throws({ operation: Variants_81f4, sink: OpSink_566c, tag: is.number }),
 };
 export const SYNC_CLIENT = {
   keyspace: throws({ name: is.unicode, codec: is.optional(REFINED['Codec']) }),

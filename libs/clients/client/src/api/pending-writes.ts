@@ -1,0 +1,71 @@
+import { keyText } from '@holdfast/io';
+import { isRelativeStep } from '@holdfast/query';
+import type { RequestedStep } from '@holdfast/transport';
+
+interface Entry {
+  readonly step: RequestedStep;
+  readonly position: number;
+  /** The entry of the key that was added before this one. */
+  readonly older: Entry | undefined;
+  /** The step of the key that the commit applies before this one. */
+  readonly previous: Entry | undefined;
+}
+
+/**
+ * The steps that an attempt of a transaction will commit. A put or a deletion replaces one that it follows. Patches and increments are
+ * kept, because the commit evaluates them. Earlier states stay available, so that a statement need not copy the writes that it sees.
+ */
+export class PendingWrites {
+  /** The newest entry of each key, by keyspace and `keyText`. */
+  readonly #keyspaces = new Map<string, Map<string, Entry>>();
+  #position = 0;
+  #hasRelativeSteps = false;
+
+  /** Names the current state. */
+  get position(): number {
+    return this.#position;
+  }
+
+  get hasRelativeSteps(): boolean {
+    return this.#hasRelativeSteps;
+  }
+
+  get keyspaces(): readonly string[] {
+    return [...this.#keyspaces.keys()];
+  }
+
+  countKeys(keyspace: string): number {
+    return this.#keyspaces.get(keyspace)?.size ?? 0;
+  }
+
+  /** @param step has the name of its keyspace @param includesEarlier it takes the place of all steps of its key */
+  add(step: RequestedStep, includesEarlier = false): void {
+    const [keyspace, name] = [String(step.keyspace), keyText(step.key)];
+    const entries = this.#keyspaces.get(keyspace) ?? new Map<string, Entry>();
+    const older = entries.get(name);
+    const replaces = older !== undefined && !isRelativeStep(older.step) && !isRelativeStep(step);
+    const previous = includesEarlier ? undefined : replaces ? older.previous : older;
+    const entry = { step, position: ++this.#position, older, previous };
+    this.#keyspaces.set(keyspace, entries.set(name, entry));
+    this.#hasRelativeSteps ||= isRelativeStep(step);
+  }
+
+  /** The steps of one key, in order. */
+  ofKey(keyspace: string, key: Uint8Array, position = this.#position): readonly RequestedStep[] {
+    return listSteps(this.#keyspaces.get(keyspace)?.get(keyText(key)), position);
+  }
+
+  list(keyspaces = this.keyspaces, position = this.#position): readonly RequestedStep[] {
+    return keyspaces.flatMap((keyspace) =>
+      [...(this.#keyspaces.get(keyspace)?.values() ?? [])].flatMap((entry) => listSteps(entry, position)),
+    );
+  }
+}
+
+function listSteps(newest: Entry | undefined, position: number): readonly RequestedStep[] {
+  let entry = newest;
+  while (entry !== undefined && entry.position > position) entry = entry.older;
+  const steps: RequestedStep[] = [];
+  for (; entry !== undefined; entry = entry.previous) steps.push(entry.step);
+  return steps.reverse();
+}

@@ -1,0 +1,67 @@
+import { equalBytes, pureKernels, utf8 } from '@holdfast/io';
+import { ANSWER_DIGEST_BYTES, type SeenAnswer } from '@holdfast/wire';
+import { Compiler } from '../evaluate/compiler.ts';
+import { FieldList, type Row, RowView } from '../evaluate/row-view.ts';
+import { optional, recordOf } from '../program/codec.ts';
+import type { Expression } from '../program/expression.ts';
+import { EXPRESSION, EXPRESSIONS } from '../program/instructions.ts';
+import { ReplicatedProgram, unlessInvalid } from '../program/program.ts';
+import type { WorkBudget } from '../value/work-budget.ts';
+
+/** Every row that a statement names has a copy in its check. Bytes. */
+const ANSWER_PROGRAM_BYTES_MAX = 2 * 1024;
+/** Steps to hash one character of an answer. */
+const DIGEST_STEPS = 8;
+
+/** What a statement asks of one row. Its answer is the values of the items, or nothing if the row is absent or does not match. */
+export interface RowQuery {
+  readonly where: Expression | undefined;
+  readonly items: readonly Expression[];
+}
+
+/** The `program` of `SeenAnswer`. */
+export const ANSWER_PROGRAM: ReplicatedProgram<RowQuery> = new ReplicatedProgram(
+  recordOf<RowQuery>({ where: optional(EXPRESSION), items: EXPRESSIONS }),
+  ANSWER_PROGRAM_BYTES_MAX,
+);
+
+const NO_ANSWER = new Uint8Array(ANSWER_DIGEST_BYTES);
+
+/** Returns a function that computes the digest of the answer for a row, and throws `CostError`. */
+export function compileRowQuery({
+  where,
+  items,
+}: RowQuery): (row: Row | undefined, budget: Pick<WorkBudget, 'charge'>) => Uint8Array {
+  const fields = new FieldList();
+  const compiler = new Compiler(fields);
+  const test = where && compiler.test(where);
+  const writes = items.map((item) => compiler.json(item));
+  const view = new RowView(fields);
+  return (row, budget) => {
+    if (row === undefined) return NO_ANSWER;
+    try {
+      view.load(row);
+      if (test !== undefined && test(view) !== true) return NO_ANSWER;
+      // The text of a missing value is empty, which no JSON is.
+      const answer = writes.map((write) => write(view) ?? '').join('\0');
+      view.budget.charge(DIGEST_STEPS * answer.length);
+      return pureKernels.sha256(utf8(answer)).subarray(0, ANSWER_DIGEST_BYTES);
+    } finally {
+      budget.charge(view.budget.take());
+    }
+  };
+}
+
+/** Whether a row gives the answer that was seen. False if the program is invalid, or exceeds the budget. Accepts any bytes. */
+export function givesSameAnswer(
+  { program, digest }: SeenAnswer,
+  row: Row | undefined,
+  budget: WorkBudget,
+): boolean {
+  const compare = (): boolean => {
+    const { body, steps } = ANSWER_PROGRAM.decode(program);
+    budget.charge(steps);
+    return equalBytes(compileRowQuery(body)(row, budget), digest);
+  };
+  return program.length > 0 && unlessInvalid(compare) === true;
+}

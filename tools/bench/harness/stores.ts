@@ -14,8 +14,8 @@ import { ROOT_KEY } from './systems/cluster-id.ts';
 import { holdfastHttp } from './systems/holdfast-http.ts';
 import { Postgres } from './systems/postgres.ts';
 
-export const THIS_BUILD = 'Holdfast';
-export const POSTGRES = 'PostgreSQL';
+const THIS_BUILD = 'Holdfast';
+const POSTGRES = 'PostgreSQL';
 
 /** For `parseArgs`. */
 export const STORE_OPTIONS = {
@@ -58,7 +58,7 @@ export interface HoldfastStore extends Measurable {
 }
 
 /** A primary and two standbys with quorum commit, and a pool of `pg` over TCP. */
-export interface PostgresStore extends Measurable {
+interface PostgresStore extends Measurable {
   readonly kind: 'postgres';
   readonly pool: Pool;
 }

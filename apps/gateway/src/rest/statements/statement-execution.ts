@@ -134,10 +134,13 @@ function toRequest(body: StatementBody, request: ApiRequest): StatementRequest {
   const { headers, query } = request;
   const caller = getCaller(request);
   const level = readLevel(query as ReadQuery, headers['holdfast-min-revision']);
-  return Object.assign(toStatementRequest(body), level, readIdempotency(request), {
+  return {
+    ...toStatementRequest(body),
+    ...level,
     deadlineMs: readDeadline(request),
+    ...readIdempotency(request),
     tenant: caller.tenant,
-  });
+  };
 }
 
 /** The outcome for an error that takes the place of a page. */

@@ -96,7 +96,7 @@ export { ExactSum } from './value/exact-sum.ts';
 export { CAST_TARGETS, type CastType, FUNCTIONS } from './value/functions.ts';
 export { bytesToGroupKey, GroupKeyMap, toGroupKey } from './value/group-key.ts';
 export { LikePattern, PATTERN_CHARS_MAX } from './value/like.ts';
-export { chargeUnlessTrivial, Pacer, type Pacing, TURN_STEPS } from './value/pacer.ts';
+export { Pacer, type Pacing, RequestPacing, TURN_STEPS } from './value/pacer.ts';
 export { callFunction } from './value/scalar-function.ts';
 export { stepsOfScan, TIME_STEPS, valueSteps } from './value/steps.ts';
 export { toInstant, TRUNCATION_UNITS } from './value/time-functions.ts';

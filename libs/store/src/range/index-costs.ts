@@ -44,6 +44,8 @@ export const TRANSACTION_INDEX_STEPS_MAX = 2 ** 27;
 /** A unique index computes the values of a row when the write is proposed, checked and applied. */
 const UNIQUE_PASSES = 3;
 
+const SHORT_STATEMENT_BYTES = 512;
+
 interface CostedIndex {
   readonly maker: EntryMaker;
   readonly index: IndexDefinition;
@@ -171,8 +173,12 @@ export class IndexCosts {
       else keep(found);
       let value = given;
       if (given !== undefined && isStatementStep({ patchFlags })) {
-        statements ??= new StatementPatcher(budget, this.#pacing);
-        yield evaluateStatement(statements, given, key, old).then((document) => void (value = document));
+        value = old?.bytes;
+        // One row is never refused, and a short statement seldom changes its cost much.
+        if (old === undefined || writes.length > 1 || given.length > SHORT_STATEMENT_BYTES) {
+          statements ??= new StatementPatcher(budget, this.#pacing);
+          yield evaluateStatement(statements, given, key, old).then((document) => void (value = document));
+        }
       } else if (given !== undefined && patchFlags !== undefined) {
         const before = (written?.get(key) ?? { value: old?.bytes }).value;
         const patched = yield* patchDocument(

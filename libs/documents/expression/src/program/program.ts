@@ -1,4 +1,4 @@
-import { decodeUtf8, utf8 } from '@holdfast/io';
+import { decodeUtf8, LruMap, utf8 } from '@holdfast/io';
 import { findSyntaxProblem } from '@holdfast/json';
 import { CostError } from '../value/cost-error.ts';
 import { valueOfJson } from '../value/value.ts';
@@ -55,10 +55,17 @@ function decodeConstant(text: unknown): Decoding['constants'][number] {
   return { text, value: valueOfJson(text) };
 }
 
+/** Decoded programs are kept up to this size. Those with constants are not, so that no value is shared between evaluations. */
+const KEPT_BYTES_MAX = 1024;
+const KEPT_PROGRAMS = 128;
+const WITHOUT_CONSTANTS = `[${PROGRAM_VERSION},[],`;
+
 /** A kind of program that entries of a log contain, as UTF-8. */
 export class ReplicatedProgram<T> {
   readonly #codec: Codec<T>;
   readonly #bytesMax: number;
+  /** Applications repeat their statements. A result has its steps whether it was kept or not, so all replicas count the same. */
+  readonly #recent = new LruMap<string, Decoded<T>>(KEPT_PROGRAMS);
 
   constructor(codec: Codec<T>, bytesMax: number) {
     this.#codec = codec;
@@ -72,8 +79,14 @@ export class ReplicatedProgram<T> {
 
   /** The steps include those for the bytes. @throws ProgramError, CostError. Nothing else is thrown for any bytes */
   decode(bytes: Uint8Array): Decoded<T> {
-    const decoded = fromProgramJson(this.#codec, parse(this.#checkSize(bytes)), true);
-    return { ...decoded, steps: decoded.steps + PROGRAM_BYTE_STEPS * bytes.length };
+    const text = decodeUtf8(this.#checkSize(bytes)) ?? '';
+    const isKept = bytes.length <= KEPT_BYTES_MAX && text.startsWith(WITHOUT_CONSTANTS);
+    const known = isKept ? this.#recent.get(text) : undefined;
+    if (known !== undefined) return known;
+    const parsed = fromProgramJson(this.#codec, parse(text), true);
+    const decoded = { ...parsed, steps: parsed.steps + PROGRAM_BYTE_STEPS * bytes.length };
+    if (isKept) this.#recent.set(text, decoded);
+    return decoded;
   }
 
   #checkSize(bytes: Uint8Array): Uint8Array {
@@ -82,9 +95,9 @@ export class ReplicatedProgram<T> {
   }
 }
 
-function parse(bytes: Uint8Array): unknown {
+function parse(text: string): unknown {
   try {
-    return JSON.parse(decodeUtf8(bytes) ?? '');
+    return JSON.parse(text);
   } catch {
     return malformed('JSON');
   }

@@ -15,15 +15,34 @@ export interface Pacing {
   wait(): Promise<void>;
 }
 
-/** Work with fewer steps takes less time than handling its request. */
-const TRIVIAL_STEPS = 2048;
+/** Work with fewer steps takes about as long as handling its request. */
+const SHORT_REQUEST_STEPS = TURN_STEPS / 16;
 
 /**
- * Charges work that a request does only a few times, unless it is trivial. Otherwise short requests would add up to a pause, after
- * which each of them has a turn of its own, and so a frame of its own to the nodes.
+ * The pacing of one request, which joins a shared one only when it turns out to be long. Otherwise short requests would add up to a
+ * pause, after which each of them has a turn of its own, and so a frame of its own to the nodes.
  */
-export function chargeUnlessTrivial(pacing: Pacing, steps: number): void {
-  if (steps >= TRIVIAL_STEPS) pacing.charge(steps);
+export class RequestPacing implements Pacing {
+  readonly #shared: Pacing;
+  #steps = 0;
+
+  constructor(shared: Pacing) {
+    this.#shared = shared;
+  }
+
+  charge(steps: number): void {
+    const wasLong = this.#steps >= SHORT_REQUEST_STEPS;
+    this.#steps += steps;
+    if (this.#steps >= SHORT_REQUEST_STEPS) this.#shared.charge(wasLong ? steps : this.#steps);
+  }
+
+  get isOver(): boolean {
+    return this.#steps >= SHORT_REQUEST_STEPS && this.#shared.isOver;
+  }
+
+  wait(): Promise<void> {
+    return this.#shared.wait();
+  }
 }
 
 /** Paces all statements of a node or a client together. Those that wait continue in order, one per turn. */

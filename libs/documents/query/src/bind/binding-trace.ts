@@ -1,5 +1,4 @@
 import {
-  chargeUnlessTrivial,
   CostError,
   type ExpressionType,
   fitsPlaceholder,
@@ -165,7 +164,7 @@ export class BindingTrace {
       if (error instanceof CostError) return undefined;
       throw error;
     } finally {
-      chargeUnlessTrivial(pacing, budget.steps + ITEM_STEPS * (values.length + this.#answers.size));
+      pacing.charge(budget.steps + ITEM_STEPS * (values.length + this.#answers.size));
     }
     for (const isSame of this.#answers.values()) if (!isSame(types)) return undefined;
     const placed: Value[] = [];

@@ -1,4 +1,4 @@
-import { chargeUnlessTrivial, CostError, type Pacing, STEPS_MAX } from '@holdfast/expression';
+import { CostError, type Pacing, STEPS_MAX } from '@holdfast/expression';
 import { bindStatement, type BoundStatement } from '../bind/bind-statement.ts';
 import type { Bindings, FieldTypes } from '../bind/bindings.ts';
 import {
@@ -145,7 +145,7 @@ function fill(
   chars: number,
   pacing: Pacing,
 ): FilledPlan | undefined {
-  chargeUnlessTrivial(pacing, chars);
+  pacing.charge(chars);
   const values = trace.replay(bindings, bindings.types, pacing);
   return (
     values && {

@@ -1,4 +1,4 @@
-import { chargeUnlessTrivial, type Pacing } from '@holdfast/expression';
+import type { Pacing } from '@holdfast/expression';
 import { EMPTY_BYTES } from '@holdfast/io';
 import { Consistency, KEY_BYTES_MAX, userKeyspace } from '@holdfast/wire';
 import { bindStatement, type BoundStatement } from '../bind/bind-statement.ts';
@@ -69,10 +69,10 @@ export async function parseRequest(
     );
   const chars = texts.reduce((sum, { length }) => sum + length, 0);
   // The caller has just parsed the parameters, so long ones are parsed in a turn of their own.
-  chargeUnlessTrivial(pacing, PARAMETER_STEPS * chars);
+  pacing.charge(PARAMETER_STEPS * chars);
   if (pacing.isOver) await pacing.wait();
   const known = cache?.find(tenant, text);
-  chargeUnlessTrivial(pacing, chars + (known === undefined ? TEXT_STEPS : 1) * text.length);
+  pacing.charge(chars + (known === undefined ? TEXT_STEPS : 1) * text.length);
   const parameters = parseParameters(texts);
   const parsed = known?.parsed ?? parseQuery(text);
   const unused = findUnusedParameter(parsed, texts.length);

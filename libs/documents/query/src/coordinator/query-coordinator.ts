@@ -1,4 +1,4 @@
-import { CostError, Pacer, STEPS_MAX } from '@holdfast/expression';
+import { CostError, Pacer, type Pacing, RequestPacing, STEPS_MAX } from '@holdfast/expression';
 import type { Clock, KeyedMutex, Random, Revision } from '@holdfast/io';
 import { capture, createRetryMutex, revisionRefusal, type Transport } from '@holdfast/transport';
 import { Consistency, hasCode, HoldfastError } from '@holdfast/wire';
@@ -96,13 +96,10 @@ export class QueryCoordinator implements StatementRunner {
     const endsAtMs = this.#clock.monotonicMs() + (request.deadlineMs ?? this.#transport.deadlineMs);
     if (request.transaction !== undefined) checkFitsTransaction(request);
     const cursor = decodeStatementCursor(request);
+    const planning = new RequestPacing(this.#planningPacer);
     try {
-      const parsed = await parseRequest(
-        request,
-        this.#planningPacer,
-        this.#plans === 'best' ? this.#cache : undefined,
-      );
-      const run = (): Promise<StatementPage> => this.#page(request, parsed, cursor, endsAtMs);
+      const parsed = await parseRequest(request, planning, this.#plans === 'best' ? this.#cache : undefined);
+      const run = (): Promise<StatementPage> => this.#page(request, parsed, cursor, endsAtMs, planning);
       return await run().catch((error: unknown) => {
         const isMissing = hasCode(error, 'HF_KEYSPACE_NOT_FOUND') && error.outcome === 'not_applied';
         if (!isMissing || cursor !== undefined || this.#schemas === undefined) throw error;
@@ -123,13 +120,15 @@ export class QueryCoordinator implements StatementRunner {
     parsed: ParsedRequest,
     cursor: StatementCursor | undefined,
     endsAtMs: number,
+    planning: Pacing,
   ): Promise<StatementPage> {
     const warnings = new Set<string>();
-    const transaction = request.transaction && new TransactionView(request, request.transaction, this.#pacer);
+    const pacing = new RequestPacing(this.#pacer);
+    const transaction = request.transaction && new TransactionView(request, request.transaction, pacing);
     const scope: RequestScope = {
       transport: this.#transport,
       clock: this.#clock,
-      pacing: this.#pacer,
+      pacing,
       memory: this.#memory,
       schemas: this.#schemas,
       // Neither has checks for what it reads.
@@ -148,7 +147,7 @@ export class QueryCoordinator implements StatementRunner {
         if (warnings.size < WARNINGS_MAX) warnings.add(warning);
       },
     };
-    const prepared = await this.#bind(scope, parsed, cursor);
+    const prepared = await this.#bind(scope, parsed, cursor, planning);
     transaction?.pin(prepared.pinned);
     const page = await this.#run(scope, prepared, cursor);
     return {
@@ -174,8 +173,8 @@ export class QueryCoordinator implements StatementRunner {
     scope: RequestScope,
     request: ParsedRequest,
     cursor: StatementCursor | undefined,
+    pacing: Pacing,
   ): Promise<PreparedStatement> {
-    const pacing = this.#planningPacer;
     const pinned = cursor ?? decodePinned(scope.request.transaction?.pinned);
     if (pinned !== undefined) return bindPinned(request, pinned, pacing);
     try {

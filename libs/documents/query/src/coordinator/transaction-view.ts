@@ -36,13 +36,15 @@ import type { ReadCheck } from '../message/page-response.ts';
 import type { SentStatement } from '../message/query-request.ts';
 import { deriveRowKeys } from '../plan/row-keys.ts';
 import { UNKNOWN } from '../plan/statistics.ts';
-import type { KeyspaceReader } from './keyspace-reader.ts';
 import { encodePinned } from './statement-cursor.ts';
 import type { GrantedRows, StatementRequest, TransactionEffects, TransactionState } from './statement.ts';
 import { toCheck, toStep } from './write-operation.ts';
 
 /** Reads the stored rows of one keyspace. */
-export type RowReader = Pick<KeyspaceReader, 'id' | 'getRows'>;
+export interface RowReader {
+  readonly id: number;
+  getRows(keys: readonly Uint8Array[], at: number): Promise<{ readonly rows: readonly (Row | undefined)[] }>;
+}
 
 /** A statement can see other keys than those whose steps its request has. */
 export class PartialWritesError extends Error {

@@ -1,4 +1,4 @@
-import { chargeUnlessTrivial, compareOrders, type Pacing, type Row } from '@holdfast/expression';
+import { compareOrders, type Pacing, type Row } from '@holdfast/expression';
 import { type KeyInterval, pureKernels } from '@holdfast/io';
 import type { RowsPlan } from '../plan/select-plan.ts';
 import { compileSelect, type PreparedCall } from './prepared-select.ts';
@@ -58,8 +58,7 @@ export async function evaluateFetched(
       } finally {
         const steps = rowSteps + view.budget.take();
         work.steps += steps;
-        if (fetched.length === 1) chargeUnlessTrivial(pacing, steps);
-        else pacing.charge(steps);
+        pacing.charge(steps);
       }
       chars += sizeOfRow(rows[rows.length - 1]);
       if (chars >= RESULT_CHARS_ENOUGH) return undefined;

@@ -22,14 +22,14 @@ import {
   traceQuery,
 } from '../change/row-dependencies.ts';
 import type { RowWrite } from '../change/row-writes.ts';
-import { withoutNamedKeys } from '../plan/named-keys.ts';
+import { narrowToKey, withoutNamedKeys } from '../plan/named-keys.ts';
 import type { RowsPlan } from '../plan/select-plan.ts';
 import { toEvaluatedTransaction } from './evaluated-write.ts';
 import type { KeyspaceReader, RequestScope } from './keyspace-reader.ts';
 import type { TransactionView } from './transaction-view.ts';
 
-/** Each row of an update has a copy of its program until the commit. All copies together, in bytes. */
-const EVALUATED_BYTES_MAX = 128 * 1024;
+/** The updates of one row, compiled, in bytes. Later statements of the transaction carry them. */
+const EVALUATED_BYTES_MAX = 64 * 1024;
 
 /** A named key whose value depends on the stored row. */
 interface StoredKey {
@@ -112,13 +112,12 @@ export class NamedRows {
 
   /** Takes the writes of a change, and checks what its count and the rows of `RETURNING` reveal. */
   buffer(planned: PlannedStatement, writes: readonly RowWrite[]): void {
-    const evaluate = this.#toEvaluating(planned, writes.length);
     /** A put that was computed from the snapshot would overwrite what others have changed since. */
     const overwritten = new Set<StoredKey>();
     for (const write of writes) {
       const stored =
         write.kind === 'update' ? this.#keys.find(({ key }) => equalBytes(key, write.key)) : undefined;
-      const step = stored && evaluate(stored);
+      const step = stored && toEvaluatedStep(planned, stored);
       if (stored !== undefined && step === undefined) overwritten.add(stored);
       this.#view.buffer(this.#keyspace.name, [write], step && [step]);
     }
@@ -127,36 +126,6 @@ export class NamedRows {
       this.#keys.filter((key) => !overwritten.has(key)),
       toRowQuery(planned),
     );
-  }
-
-  /** Returns the step for a key, with its earlier updates; undefined if replicas cannot evaluate that. */
-  #toEvaluating(planned: PlannedStatement, rows: number): (stored: StoredKey) => RequestedStep | undefined {
-    const toStep = (
-      change: Change,
-      key: Uint8Array,
-      earlier: readonly Change[],
-    ): RequestedStep | undefined => {
-      const guarded = [{ key, guard: MUST_MATCH }];
-      const step = toEvaluatedTransaction({ ...planned, change, returning: undefined }, guarded, earlier)
-        ?.success[0];
-      return rows * (step?.value?.length ?? 0) > EVALUATED_BYTES_MAX ? undefined : step;
-    };
-    const { change } = planned;
-    let shared: readonly [RequestedStep | undefined] | undefined;
-    return ({ key, updates }) => {
-      if (change === undefined || updates === undefined || updates.length >= ROW_CHANGES_MAX)
-        return undefined;
-      if (change.kind === 'upsert')
-        return toStep(
-          { ...change, rows: change.rows.filter((row) => row.key === decodeUtf8(key)) },
-          key,
-          updates,
-        );
-      const update = { ...change, where: withoutNamedKeys(change.where), orderBy: [] };
-      if (updates.length > 0) return toStep(update, key, updates);
-      shared ??= [toStep(update, key, updates)];
-      return shared[0] && { ...shared[0], key };
-    };
   }
 
   /** @param query of each row after its pending steps; undefined: its revision is checked */
@@ -183,6 +152,23 @@ export class NamedRows {
         ? undefined
         : unlessInvalid(() => ({ program, digest: digest(row, this.#pacing) }));
   }
+}
+
+/** The step that evaluates the pending updates of a row and then this one; undefined if replicas cannot. */
+function toEvaluatedStep(planned: PlannedStatement, { key, updates }: StoredKey): RequestedStep | undefined {
+  const { change: whole } = planned;
+  if (whole === undefined || whole.kind === 'delete') return undefined;
+  if (updates === undefined || updates.length >= ROW_CHANGES_MAX) return undefined;
+  const text = decodeUtf8(key);
+  const assignments = whole.assignments.map(({ path, value }) => ({ path, value: narrowToKey(value, text) }));
+  const change: Change =
+    whole.kind === 'upsert'
+      ? { ...whole, assignments, rows: whole.rows.filter((row) => row.key === text) }
+      : { ...whole, assignments, where: withoutNamedKeys(whole.where), orderBy: [] };
+  const guarded = [{ key, guard: MUST_MATCH }];
+  const step = toEvaluatedTransaction({ ...planned, change, returning: undefined }, guarded, updates)
+    ?.success[0];
+  return (step?.value?.length ?? 0) > EVALUATED_BYTES_MAX ? undefined : step;
 }
 
 /** What the caller of a change learns about a row: whether it has matched, and the columns of `RETURNING`. */

@@ -1,4 +1,4 @@
-import { type Expression, findCollation, listConjuncts } from '@holdfast/expression';
+import { type Expression, findCollation, listConjuncts, mapOperands } from '@holdfast/expression';
 import { compareBytes, utf8 } from '@holdfast/io';
 import { KEY_BYTES_MAX } from '@holdfast/wire';
 
@@ -20,6 +20,25 @@ export function findNamedKeys(where: Expression | undefined): readonly Uint8Arra
 export function withoutNamedKeys(where: Expression | undefined): Expression | undefined {
   const operands = listConjuncts(where).filter((conjunct) => listKeyTexts(conjunct) === undefined);
   return operands.length > 1 ? { kind: 'and', at: 0, operands } : operands.at(0);
+}
+
+/**
+ * An expression for the row with one key. `CASE _key WHEN …`, with which a statement gives each row its own value, keeps only the
+ * branch of that key.
+ */
+export function narrowToKey(expression: Expression, key: string | undefined): Expression {
+  const narrow = (operand: Expression): Expression => narrowToKey(operand, key);
+  if (expression.kind !== 'case') return mapOperands(expression, narrow);
+  const { operands } = expression;
+  const isOfOtherKey = (condition: number): boolean =>
+    condition + 1 < operands.length &&
+    listKeyTexts(operands[condition])?.every((text) => text !== key) === true;
+  const kept = operands.filter((_, i) => !isOfOtherKey(i - (i % 2)));
+  // A CASE needs one branch, whether or not it is taken.
+  return {
+    ...expression,
+    operands: (kept.length < 2 ? [...operands.slice(0, 2), ...kept] : kept).map(narrow),
+  };
 }
 
 function listKeyTexts(condition: Expression): readonly string[] | undefined {

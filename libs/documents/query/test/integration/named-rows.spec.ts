@@ -51,6 +51,13 @@ describe('a transaction', () => {
     [[ADD, "SELECT name FROM t WHERE _key = 'a'"], ADD_100, { ...ROW, ytd: 111 }],
     [[`${ADD} RETURNING ytd`], RENAME, { ...ROW, ytd: 11, name: 'b' }],
     [[ADD, "SELECT ytd FROM t WHERE _key = 'a'"], RENAME, { ...ROW, ytd: 11, name: 'b' }],
+    [
+      [
+        "UPDATE t SET ytd = ytd + CASE _key WHEN 'b' THEN 1 WHEN 'a' THEN 2 END, tax = CASE _key WHEN 'b' THEN 3 ELSE 4 END WHERE _key IN ('a', 'b')",
+      ],
+      ADD_100,
+      { ...ROW, tax: 4, ytd: 112 },
+    ],
     [[UPSERT], ADD_100, { ...ROW, ytd: 111 }],
     [[DELETE], ADD_100, undefined],
     [[(tx) => keys(tx).update('a', { tax: 2 })], ADD_100, { ...ROW, tax: 2, ytd: 110 }],

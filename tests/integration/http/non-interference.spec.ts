@@ -94,10 +94,24 @@ function generateStatements(random: Prng, hidden: string): readonly string[] {
   ]);
 }
 
+/** Each names a visible key and a hidden one. The changes only run inside a transaction, which is never committed. */
+function listKeyStatements(hidden: string): readonly string[] {
+  const named = `_key IN ('a/1', '${hidden}1')`;
+  return [
+    `SELECT pay FROM staff WHERE _key = '${hidden}1'`,
+    `SELECT * FROM staff WHERE ${named}`,
+    `SELECT team FROM staff WHERE ${named} AND pay >= 0 ORDER BY pay DESC LIMIT 1`,
+    `UPDATE staff SET pay = pay + 1 WHERE ${named} RETURNING pay`,
+    `UPDATE staff SET pay = pay + 1 WHERE _key = '${hidden}1'`,
+    `DELETE FROM staff WHERE ${named} AND pay >= 0`,
+    `INSERT INTO staff (_key, pay) VALUES ('${hidden}1', 0) ON CONFLICT DO UPDATE SET pay = pay + 1 WHERE pay > 5`,
+  ];
+}
+
 /** What differs between two runs on equal rows. The length of an encrypted text stays visible. */
 function normalize(name: string, value: unknown): unknown {
   if (['revision', 'ms', 'request_id', 'instance', 'pinned'].includes(name)) return 0;
-  return (name === 'reads' || name === 'cursor') && typeof value === 'string' ? value.length : value;
+  return ['reads', 'cursor', 'base64'].includes(name) && typeof value === 'string' ? value.length : value;
 }
 
 /** @returns the checks of the statements, and all that the caller can learn from each request */
@@ -120,13 +134,15 @@ async function observe(http: Http, statements: readonly string[], paths: readonl
   };
   for (const path of paths) await ask(path, path);
   const checks: { reads: string }[] = [];
+  // A statement that evaluated this step would fail as soon as the hidden row exists.
+  const writes = [{ op: 'increment', keyspace: 'staff', key: 'b/1' }];
   const { revision } = (await send(cluster.http, '/v1/query', { query: 'SELECT COUNT(*) FROM staff' })).body;
   for (const query of statements) {
-    await ask(query, '/v1/query', { query });
+    if (/^(SELECT|EXPLAIN)/.test(query)) await ask(query, '/v1/query', { query });
     if (query.startsWith('EXPLAIN')) continue;
     const { transaction } = await ask(`BEGIN; ${query}`, `/v1/query?revision=${revision}`, {
       query,
-      transaction: {},
+      transaction: { writes },
     });
     if (transaction?.reads !== undefined) checks.push({ reads: transaction.reads });
   }
@@ -148,7 +164,10 @@ it.each(IS_FULL_SCALE ? [1, 2, 3] : [1])(
     await db.query('DELETE FROM staff WHERE TRUE');
     await writeRows(random, granted, 5, 10);
 
-    const statements = generateStatements(random, randomPick(random, hidden));
+    const statements = [
+      ...generateStatements(random, randomPick(random, hidden)),
+      ...listKeyStatements('b/'),
+    ];
     const paths = [
       '?settings&sizes=true',
       '/indexes',

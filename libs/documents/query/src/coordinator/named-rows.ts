@@ -35,7 +35,7 @@ const EVALUATED_BYTES_MAX = 64 * 1024;
 interface StoredKey {
   readonly key: Uint8Array;
   readonly stored: Row | undefined;
-  /** Undefined if it has a pending patch or increment. */
+  /** Undefined if it has a pending step of another kind. */
   readonly updates: readonly PendingUpdate[] | undefined;
 }
 
@@ -63,7 +63,7 @@ export class NamedRows {
     named: readonly Uint8Array[],
   ): Promise<NamedRows> {
     const all = named.map((key) => ({ key, steps: view.listSteps(name, key) }));
-    const needed = all.filter(({ steps }) => steps.every(isRelativeStep));
+    const needed = all.filter(({ steps }) => steps.length === 0 || isRelativeStep(steps[0]));
     const { rows: found, revision } = await reader.getRows(
       needed.map(({ key }) => key),
       request.revision ?? 0,
@@ -112,13 +112,14 @@ export class NamedRows {
 
   /** Takes the writes of a change, and checks what its count and the rows of `RETURNING` reveal. */
   buffer(planned: PlannedStatement, writes: readonly RowWrite[]): void {
-    /** A put that was computed from the snapshot would overwrite what others have changed since. */
+    /** A write that takes the place of an evaluation at the commit must not hide what others have changed since the snapshot. */
     const overwritten = new Set<StoredKey>();
     for (const write of writes) {
-      const stored =
-        write.kind === 'update' ? this.#keys.find(({ key }) => equalBytes(key, write.key)) : undefined;
-      const step = stored && toEvaluatedStep(planned, stored);
-      if (stored !== undefined && step === undefined) overwritten.add(stored);
+      const stored = this.#keys.find(({ key }) => equalBytes(key, write.key));
+      const isUpdate = write.kind === 'update';
+      const step = isUpdate ? stored && toEvaluatedStep(planned, stored) : undefined;
+      if (stored !== undefined && step === undefined && (isUpdate || stored.updates?.length !== 0))
+        overwritten.add(stored);
       this.#view.buffer(this.#keyspace.name, [write], step && [step]);
     }
     this.#check([...overwritten], undefined);

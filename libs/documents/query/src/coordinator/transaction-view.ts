@@ -158,7 +158,7 @@ export class TransactionView {
       .map((steps) => ({ key: steps[0].key, steps }))
       .filter(({ key }) => isAmong(key, possible));
     const puts = written
-      .filter(({ steps }) => steps.at(-1)?.kind !== OpKind.delete)
+      .filter(({ steps }) => steps.some(({ kind }) => kind !== OpKind.delete))
       .sort((a, b) => compareBytes(a.key, b.key));
     const createPlace = (revision: number): Place => {
       const runner = new SelectRunner(plan, keys);
@@ -221,7 +221,7 @@ export class TransactionView {
   }
 
   /**
-   * A row after its pending steps.
+   * A row after its pending steps. Those before a put are evaluated too, because they can fail, and a write of the statement drops them.
    *
    * @param readStored called if the result depends on the stored row
    * @throws HoldfastError if a step fails, or the statement needs an expiry that is not known yet
@@ -230,17 +230,17 @@ export class TransactionView {
     steps: readonly RequestedStep[],
     readStored: () => Promise<Row | undefined>,
   ): Promise<Row | undefined> {
-    const from = steps.findLastIndex((step) => !isRelativeStep(step));
-    const base = from === -1 ? await readStored() : undefined;
-    if (from === -1 && base === undefined) this.#creating.add(steps);
-    const row = await applySteps(base, steps.slice(Math.max(0, from)), this.#pacing);
+    const isRelative = isRelativeStep(steps[0]);
+    const base = isRelative ? await readStored() : undefined;
+    if (isRelative && base === undefined) this.#creating.add(steps);
+    const row = await applySteps(base, steps, this.#pacing);
     if (row === undefined) return row;
     this.#needsExpiry ??= parseQuery(this.#request.text).rowColumns.has('_expires_at');
     if (!this.#needsExpiry) return row;
     const setting = steps.findLast((step) => !keepsExpiry(step));
     const { ttlMs, lease } = setting ?? {};
     if (ttlMs === 'never' || ttlMs === 0 || lease !== undefined) return { ...row, expiresAtMs: 0 };
-    const stored = setting === undefined && from !== -1 ? await readStored() : base;
+    const stored = setting === undefined && !isRelative ? await readStored() : base;
     if (setting === undefined && stored !== undefined) return { ...row, expiresAtMs: stored.expiresAtMs };
     throw badRequest(
       'the statement uses _expires_at, but reads a row whose time to live begins at the commit of the transaction',
@@ -284,7 +284,7 @@ interface WrittenKey {
   readonly steps: readonly RequestedStep[];
 }
 
-/** The keys of a keyspace that have a value after their pending steps, as rows. */
+/** The rows that the keys of a keyspace have after their pending steps. */
 class PendingRows implements Source {
   readonly #puts: readonly WrittenKey[];
   readonly #pacing: Pacing;

@@ -1,5 +1,6 @@
 import type { Transaction } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
+import { sleep } from '@holdfast/io';
 import { SimulatedCluster } from '@holdfast/sim';
 import { beforeAll, describe, expect, it } from 'vitest';
 
@@ -80,6 +81,7 @@ describe('a transaction', () => {
     [["SELECT * FROM t WHERE _key = 'a'"], RENAME],
     [["SELECT UPPER(name) AS name FROM t WHERE _key = 'a'"], ADD_100],
     [[ADD], DELETE],
+    [[ADD, DELETE], ADD_100],
     [[`${ADD} AND ytd < 100`], ADD_100],
     [[`${ADD} AND ytd > 100`], ADD_100],
     [[`${ADD} RETURNING ytd`], ADD_100],
@@ -143,6 +145,46 @@ describe('a transaction', () => {
     expect(errors).toHaveLength(2);
   });
 
+  it.each<[string, Call, string]>([
+    ['an UPDATE', (tx) => keys(tx).set('a', ROW), ADD],
+    ['an UPDATE without named keys', (tx) => keys(tx).set('a', ROW), 'UPDATE t SET ytd = 0 WHERE tax = 1'],
+    ['an INSERT', (tx) => keys(tx).delete('a'), "INSERT INTO t (_key, n) VALUES ('a', 1)"],
+    [
+      'an INSERT with a query',
+      (tx) => keys(tx).delete('a'),
+      "INSERT INTO t (_key, n) SELECT 'a', 1 FROM t WHERE _key = 'c'",
+    ],
+  ])(
+    'does not lose the test of a patch when %s replaces the steps of its key',
+    async (_, write, statement) => {
+      const test: Call = (tx) => keys(tx).patch('a', [{ op: 'test', path: '/name', value: 'a' }]);
+      await expect(interleave([test, write, statement], RENAME)).rejects.toMatchObject({
+        code: 'HF_PATCH_TEST_FAILED',
+      });
+    },
+  );
+
+  it('keeps the time to live of an increment that a put and an UPDATE follow', async () => {
+    const create: Call = (tx) => keys(tx).increment('b', 1, { ttlMs: 60_000 });
+    const put: Call = (tx) => keys(tx).set('b', ROW, { keepTtl: true });
+    await interleave([create, put, "UPDATE t SET ytd = 0 WHERE _key = 'b'"], 'SELECT 1');
+    expect(
+      await within(db.query("SELECT _expires_at IS NOT NULL AS expires FROM t WHERE _key = 'b'").all()),
+    ).toEqual([{ expires: true }]);
+  });
+
+  it('runs again if a row that it has read has expired', async () => {
+    await within(db.keyspace('t').set('brief', ROW, { ttlMs: 5000 }));
+    const seen: unknown[] = [];
+    const perform = async (tx: Transaction): Promise<void> => {
+      seen.push(await tx.query("SELECT tax FROM t WHERE _key = 'brief'"));
+      keys(tx).set('z', 0);
+      if (seen.length === 1) await sleep(cluster.clock, 6000);
+    };
+    await within(db.transaction(perform));
+    expect(seen).toEqual([[{ tax: 1 }], []]);
+  });
+
   it('sees its own writes among many, whether its keys are parameters or not', async () => {
     const names = Array.from({ length: 40 }, (_, i) => `n${i}`);
     const perform = async (tx: Transaction): Promise<unknown> => {
@@ -153,6 +195,25 @@ describe('a transaction', () => {
     };
     expect(await within(db.transaction(perform))).toEqual([{ n: 81 }]);
   });
+});
+
+it.each([
+  ['write skew', 'UPDATE t SET busy = TRUE WHERE _key = $1', { busy: false }],
+  ['a phantom', 'INSERT INTO t (_key, busy) VALUES ($1, TRUE)', undefined],
+])('prevents %s between statements that name their keys', async (_, change, initial) => {
+  const [rows, names] = [db.keyspace('t'), ['left', 'right']];
+  for (const name of names) await within<unknown>(initial ? rows.set(name, initial) : rows.delete(name));
+  const busy = 'SELECT _key FROM t WHERE _key IN $1 AND busy';
+  const reads = names.map(() => Promise.withResolvers<void>());
+  const claim = (name: string, i: number): Promise<void> =>
+    db.transaction(async (tx) => {
+      const { length } = await tx.query(busy, [names]);
+      reads[i].resolve();
+      await reads[1 - i].promise;
+      if (length === 0) await tx.query(change, [name]);
+    });
+  await within(Promise.all(names.map(claim)));
+  expect(await within(db.query(busy, [names]).all())).toHaveLength(1);
 });
 
 it('lets 64 transactions add to one row without a conflict', async () => {

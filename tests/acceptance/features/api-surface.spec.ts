@@ -49,6 +49,8 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
   'estimates, which the model cannot predict': /^listKeyspaces sizes$/,
   'the batches of migrations, which have a simulation of their own':
     /^query transaction\.(read_committed|pinned)$/,
+  'sent only by a transaction with many written keys, or after its commit could not evaluate a step':
+    /^query transaction\.(partial|checked)$/,
   'where the leaders are, which changes no result': /^(create|update)Keyspace leader_zone$/,
   'a quota lags behind the writes, so the model cannot predict its refusals':
     /^(create|update)Keyspace quota_bytes$/,

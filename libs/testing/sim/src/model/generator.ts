@@ -3,8 +3,16 @@ import type { Freshness } from './history.ts';
 import type { Knowledge } from './knowledge.ts';
 import { A_VALUES, type Predicate, type Select } from './reference/statement.ts';
 import { type DatedRange, DUE_VALUES, LABELS, TIMES } from './reference/times.ts';
-import type { FieldCheck, KeyCheck, Step } from './reference/transaction.ts';
-import type { GetRequest, Idempotency, KeyWrite, OperationName, Paging, Request } from './request.ts';
+import type { Column, FieldCheck, KeyCheck, Step } from './reference/transaction.ts';
+import type {
+  GetRequest,
+  Idempotency,
+  KeyCall,
+  KeyWrite,
+  OperationName,
+  Paging,
+  Request,
+} from './request.ts';
 import {
   type Document,
   type Interval,
@@ -28,6 +36,7 @@ export const WEIGHTS: Readonly<Record<OperationName, number>> = {
   transaction: 18,
   'read-only transaction': 4,
   'interactive transaction': 6,
+  'key transaction': 10,
   scan: 6,
   'scan without snapshot': 1,
   count: 3,
@@ -123,6 +132,11 @@ export class Generator {
           writes: targets.map((key) => ({ ...key, document: this.document(key.keyspace) })),
           throws: this.#chance(0.3),
         };
+      }
+      case 'key transaction': {
+        const keys = this.#some(1, 3, () => this.#key());
+        const calls = this.#some(1, 5, () => this.#keyCall(this.#pick(keys)));
+        return { operation, calls, pauseMs: this.#pick([0, 50, 200]), throws: this.#chance(0.1) };
       }
       case 'scan':
       case 'count': {
@@ -309,6 +323,35 @@ export class Generator {
       this.#chance(isCounter ? 0.5 : 0.04) ? 'increment' : this.#pick(['put', 'put', 'put', 'put', 'delete']),
       key,
     );
+  }
+
+  #keyCall(key: RowKey): KeyCall {
+    const { keyspace } = key;
+    const columns = (): Column[] => [
+      ...new Set(this.#some(0, 2, () => this.#pick(['a', 'a', 'b', 'id', 'updates', '_value'] as const))),
+    ];
+    // The checker cannot justify a refusal by a unique index for a row that is also updated.
+    const document = keyspace === 'users' ? undefined : this.document(keyspace);
+    const returns = this.#chance(0.2);
+    if (this.#chance(0.08)) return { ...key, op: 'get' };
+    if (this.#chance(0.4)) {
+      const others = this.#some(0, 1, () => this.#key(keyspace).key);
+      return { ...key, op: 'select', others, columns: columns(), aMin: this.#maybe(0.5, () => this.#a()) };
+    }
+    if (document !== undefined && this.#chance(0.1)) return { ...key, op: 'put', document };
+    const isCounter = typeof this.#knowledge.row(key).value !== 'object';
+    if (this.#chance(isCounter ? 0.4 : 0.02)) return { ...key, op: 'increment', returns };
+    if (this.#chance(isCounter ? 0.05 : 0.2))
+      return { ...key, op: 'patch', delta: this.#integer(-1, 1), returns };
+    return {
+      ...key,
+      op: 'update',
+      aMin: this.#pick([0, 0, this.#a()]),
+      shift: this.#pick([0, 1, 7]),
+      inserted: this.#maybe(0.25, () => document),
+      returning: this.#maybe(0.3, columns),
+      merges: this.#chance(0.15),
+    };
   }
 
   /** Checks and both branches draw from the same few keys, so that they overlap in every way. */

@@ -22,6 +22,7 @@ import { get, getMany, head, scan, scanLatest, select } from './clients/reads.ts
 import { type PlainHttp, Session, type SessionContext } from './clients/session.ts';
 import { SessionWorker } from './clients/session-worker.ts';
 import { Watcher } from './clients/watches.ts';
+import { keyTransaction } from './clients/key-transactions.ts';
 import { batch, insertRow, interactiveTransaction, transaction, writeKey } from './clients/writes.ts';
 import {
   COORDINATION_KEYSPACES,
@@ -430,6 +431,8 @@ export class ModelTest implements Workload {
         return transaction(session, request);
       case 'interactive transaction':
         return interactiveTransaction(session, request);
+      case 'key transaction':
+        return keyTransaction(session, request);
       case 'scan':
       case 'count':
         return session.http !== undefined && request.paging !== undefined

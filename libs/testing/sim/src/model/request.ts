@@ -2,7 +2,7 @@
 import type { Freshness } from './history.ts';
 import type { Listing } from './reference/listing.ts';
 import type { Mutation, Select } from './reference/statement.ts';
-import type { FieldCheck, KeyCheck, Step, Transaction } from './reference/transaction.ts';
+import type { Column, FieldCheck, KeyCheck, Step, Transaction } from './reference/transaction.ts';
 import type { Document, Interval, RowKey } from './schema.ts';
 
 export interface GetRequest extends RowKey {
@@ -10,7 +10,7 @@ export interface GetRequest extends RowKey {
   readonly freshness: Freshness;
 }
 
-export type KeyWrite = Exclude<Step, { readonly op: 'get' }> & {
+export type KeyWrite = Exclude<Step, { readonly op: 'get' | 'update' }> & {
   readonly condition?: { readonly revision: number } | { readonly exists: boolean } | FieldCheck | undefined;
   readonly returnExisted?: boolean | undefined;
 };
@@ -28,6 +28,32 @@ export interface Paging {
   readonly pageSize: number;
   readonly pauseMs: number;
 }
+
+/** A call inside `db.transaction`. `aMin` is the condition `a >= aMin`. */
+export type KeyCall = RowKey &
+  (
+    | { readonly op: 'get' }
+    | {
+        readonly op: 'select';
+        /** Further keys of the same keyspace. */
+        readonly others: readonly string[];
+        readonly columns: readonly Column[];
+        readonly aMin: number | undefined;
+      }
+    | {
+        readonly op: 'update';
+        readonly aMin: number;
+        readonly shift: number;
+        /** Makes it an upsert. */
+        readonly inserted: Document | undefined;
+        readonly returning: readonly Column[] | undefined;
+        /** If it changes the row, a merge patch follows. */
+        readonly merges: boolean;
+      }
+    | { readonly op: 'put'; readonly document: Document }
+    | { readonly op: 'patch'; readonly delta: number; readonly returns: boolean }
+    | { readonly op: 'increment'; readonly returns: boolean }
+  );
 
 export type Request =
   | ({ readonly operation: 'get' | 'head' } & GetRequest)
@@ -61,6 +87,14 @@ export type Request =
       /** Each run of the function writes the documents with new ids. */
       readonly writes: readonly (RowKey & { readonly document: Document })[];
       /** The function ends with an exception, so its writes must have no effect, and its reads must still be current. */
+      readonly throws: boolean;
+    }
+  | {
+      /** An interactive transaction whose calls all name their keys. */
+      readonly operation: 'key transaction';
+      readonly calls: readonly KeyCall[];
+      /** The function then waits, so that other writes can change its rows. */
+      readonly pauseMs: number;
       readonly throws: boolean;
     }
   | {

@@ -253,7 +253,7 @@ class Replay {
 }
 
 function mayKeepExpiry(step: Step): boolean {
-  return step.op === 'put' ? step.keepTtl === true : step.op === 'patch' || step.op === 'increment';
+  return step.op === 'put' ? step.keepTtl === true : step.op !== 'get' && step.op !== 'delete';
 }
 
 /** The expiry of a row that has one of these two. */

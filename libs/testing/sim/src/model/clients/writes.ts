@@ -46,7 +46,7 @@ const REFUSALS = ['HF_PRECONDITION_FAILED', ...MISFITS, 'HF_NOT_UNIQUE', 'HF_CON
 type Send = (idempotencyKey: string | undefined) => Promise<WriteOutcome>;
 
 /** Undefined: the write was not applied, and the error says nothing about the data. */
-function toOutcome(session: Session, failure: unknown): WriteOutcome | undefined {
+export function toOutcome(session: Session, failure: unknown): WriteOutcome | undefined {
   const { code, outcome, revision = 0, conflict } = session.explain(failure, ...REFUSALS);
   if (outcome !== 'not_applied') return { status: 'unknown' };
   if (code === 'HF_PRECONDITION_FAILED')
@@ -60,7 +60,7 @@ function toOutcome(session: Session, failure: unknown): WriteOutcome | undefined
   };
 }
 
-function recordWrite(
+export function recordWrite(
   session: Session,
   operation: string,
   startMs: number,
@@ -155,7 +155,7 @@ function toStepResult(result: Written | Counted | Patched<Value>): Partial<StepR
   return result.existed === undefined ? { revision } : { revision, existed: result.existed };
 }
 
-function toOperations({
+export function toOperations({
   id,
   delta,
   mail,
@@ -396,7 +396,7 @@ function addStep(steps: Atomic<Value> | StepBuilder, step: Step): void {
     });
   else if (step.op === 'patch')
     steps.patch(step.key, toOperations(step), { ttlMs: step.ttlMs, create: step.create, returning: 'new' });
-  else steps.increment(step.key, step.delta, { ttlMs: step.ttlMs });
+  else if (step.op === 'increment') steps.increment(step.key, step.delta, { ttlMs: step.ttlMs });
 }
 
 /** Records the last run of the function as a transaction whose checks are its reads. Earlier runs must have no effect. */

@@ -97,8 +97,11 @@ export function mutationToSql({ keyspace, where, update, limit }: Mutation): Sql
   const condition = where === undefined ? 'TRUE' : predicateToSql(where, keyspace, parameters);
   const rows = `WHERE ${condition}${limit === undefined ? '' : ` ORDER BY a LIMIT ${limit} RETURNING _key`}`;
   if (update === undefined) return { text: `DELETE FROM ${keyspace} ${rows}`, parameters };
-  const assignments = `a = (a + ${update.shift}) % ${A_VALUES}, updates = updates + 1, updatedBy = ${update.id}`;
-  return { text: `UPDATE ${keyspace} SET ${assignments} ${rows}`, parameters };
+  return { text: `UPDATE ${keyspace} SET ${assignmentsToSql(update)} ${rows}`, parameters };
+}
+
+export function assignmentsToSql({ id, shift }: NonNullable<Mutation['update']>): string {
+  return `a = (a + ${shift}) % ${A_VALUES}, updates = updates + 1, updatedBy = ${id}`;
 }
 
 function predicateToSql(predicate: Predicate, keyspace: KeyspaceName, parameters: unknown[]): string {

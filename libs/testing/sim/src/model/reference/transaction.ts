@@ -1,14 +1,16 @@
 /** The meaning of transactions and of writes of single keys, as `docs/reference/transactions.md` defines it. */
 import {
+  type Document,
   formatKey,
   type Interval,
   JSON_TYPE,
+  type KeyspaceName,
   KEYSPACES,
   keysIn,
   type RowKey,
   type Value,
 } from '../schema.ts';
-import { isUnordered, type Select, select } from './statement.ts';
+import { fields, isUnordered, type Select, select, updated } from './statement.ts';
 import { type DatedRange, isInRange } from './times.ts';
 import { list } from './listing.ts';
 import type { Row, Snapshot } from './versioned-map.ts';
@@ -41,7 +43,23 @@ export interface QueryCheck {
   readonly answer: readonly unknown[];
 }
 
-export type Check = KeyCheck | ScanCheck | QueryCheck;
+export type Column = 'a' | 'b' | 'id' | 'updates' | '_value';
+
+/** A call of `db.transaction` that names its keys: it has this answer, after the pending steps have been applied to the stored rows. */
+export interface AnswerCheck {
+  readonly keyspace: KeyspaceName;
+  readonly keys: readonly string[];
+  /** The condition `a >= aMin`. */
+  readonly aMin?: number | undefined;
+  /** For an upsert, which also changes a key without a value. */
+  readonly matchesAbsent?: boolean;
+  /** Besides `_key`. */
+  readonly columns: readonly Column[];
+  readonly pending: readonly Step[];
+  readonly answer: readonly unknown[];
+}
+
+export type Check = KeyCheck | ScanCheck | QueryCheck | AnswerCheck;
 
 export const CREATED = { b: 'w', tags: [] } as const;
 
@@ -68,6 +86,13 @@ export type Step = RowKey &
         readonly ttlMs?: number | undefined;
       }
     | { readonly op: 'increment'; readonly delta: number; readonly ttlMs?: number | undefined }
+    | {
+        /** An `UPDATE` by key inside `db.transaction`, or with `inserted`, an upsert. A check has its condition. */
+        readonly op: 'update';
+        readonly id: number;
+        readonly shift: number;
+        readonly inserted?: Document | undefined;
+      }
   );
 
 export interface Transaction<C = Check> {
@@ -139,6 +164,12 @@ export function execute(before: Snapshot, transaction: Transaction, revision: nu
       const value = { ...old, a: old.a + delta, ...members };
       write(value, current?.contentType ?? JSON_TYPE, ttlMs === undefined, ttlMs);
       results.push({ revision, existed: current !== undefined, value });
+    } else if (step.op === 'update') {
+      const old = current?.value;
+      const value = typeof old === 'object' ? updated(old, step) : step.inserted;
+      if (value === undefined || typeof old === 'number') return undefined;
+      write(value, current?.contentType ?? JSON_TYPE, true, undefined);
+      results.push({ revision });
     } else {
       const counter = current?.value ?? 0;
       if (typeof counter !== 'number') return undefined;
@@ -164,7 +195,22 @@ function hasAnswer(snapshot: Snapshot, { select: statement, pending, answer }: Q
   return predicted === actual;
 }
 
+function hasAnswerByKey(snapshot: Snapshot, check: AnswerCheck): boolean {
+  const { keyspace, aMin, matchesAbsent, columns, pending, answer } = check;
+  const keys = [...new Set(check.keys)].sort();
+  const gets = keys.map((key): Step => ({ keyspace, key, op: 'get' }));
+  const execution = execute(snapshot, { checks: [], success: [...pending, ...gets], failure: [] }, 0);
+  const rows = execution?.results.slice(pending.length).flatMap(({ value }, i) => {
+    if (value === undefined) return matchesAbsent === true ? { _key: keys[i] } : [];
+    const all = { ...fields(value), _value: value };
+    if (aMin !== undefined && (all.a === undefined || all.a < aMin)) return [];
+    return { _key: keys[i], ...Object.fromEntries(columns.map((name) => [name, all[name]])) };
+  });
+  return canonical(rows) === canonical(answer);
+}
+
 function holds(snapshot: Snapshot, check: Check): boolean {
+  if ('columns' in check) return hasAnswerByKey(snapshot, check);
   if ('select' in check) return hasAnswer(snapshot, check);
   if ('rows' in check) {
     const rows = list(snapshot, check).map(({ key, revision }) => ({ key, revision }));
@@ -185,12 +231,12 @@ function holds(snapshot: Snapshot, check: Check): boolean {
 export function keysUsed(transaction: Transaction, failedCheck: number | undefined): readonly RowKey[] {
   const { checks, success, failure } = transaction;
   const checked = failedCheck === undefined ? checks : checks.slice(0, failedCheck + 1);
-  return [
-    ...checked.flatMap((check) =>
-      'select' in check ? keysIn(check.select) : 'rows' in check ? keysIn(check) : [check],
-    ),
-    ...(failedCheck === undefined ? success : failure),
-  ];
+  return [...checked.flatMap(keysChecked), ...(failedCheck === undefined ? success : failure)];
+}
+
+function keysChecked(check: Check): readonly RowKey[] {
+  if ('columns' in check) return check.keys.map((key) => ({ keyspace: check.keyspace, key }));
+  return 'select' in check ? keysIn(check.select) : 'rows' in check ? keysIn(check) : [check];
 }
 
 /** The keys of all checks and of both branches. */

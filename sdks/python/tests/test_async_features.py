@@ -26,6 +26,7 @@ from holdfast_kv import (
     Item,
     NewMessage,
     RangeDeletionError,
+    StatementError,
 )
 
 pytestmark = pytest.mark.anyio
@@ -347,33 +348,122 @@ async def test_a_transaction_has_results_and_an_otherwise(db: AsyncClient, keys:
 
 async def test_both_forms_of_a_transaction_patch_and_increment(db: AsyncClient, keys: Keys) -> None:
     async def change(tx: AsyncTransaction) -> None:
-        tx.increment(keys, "n", 2)
+        await tx.increment(keys, "n", 2)
         tx.set(keys, "a", {"x": 1, "y": 1})
-        tx.update(keys, "a", {"y": 2})
-        tx.patch(keys, "a", [{"op": "move", "from": "/y", "path": "/z"}])
-        with fails("HF_BAD_REQUEST"):
-            await tx.get(keys, "a")
-        with fails("HF_BAD_REQUEST"):
-            tx.delete(keys, "n")
-        with fails("HF_BAD_REQUEST"):
-            await tx.execute(f"DELETE FROM {keys.name} WHERE TRUE")
+        await tx.update(keys, "a", {"y": 2})
+        await tx.patch(keys, "a", [{"op": "move", "from": "/y", "path": "/z"}])
+        item = await tx.get(keys, "a")
+        assert item is not None
+        assert (item.value, item.revision) == ({"x": 1, "z": 2}, 0)
+        assert await tx.query(f"SELECT SUM(z) AS z FROM {keys.name}").all() == [{"z": 2}]
+        old = await tx.update(keys, "a", {"x": 10**30}, returning="old")
+        new = await tx.update(keys, "b", {"x": 1}, create=True, returning="new")
+        assert old is not None
+        assert new is not None
+        assert (old.value, old.existed, new.value, new.existed) == ({"x": 1, "z": 2}, True, {"x": 1}, False)
+        tx.delete(keys, "b")
+        for _ in range(11):
+            await tx.increment(keys, "n")
+        assert (await tx.increment(keys, "n", returning="new")).value == 14
+
+    caught = []
 
     async def miss(tx: AsyncTransaction) -> None:
-        tx.increment(keys, "n")
-        tx.update(keys, "absent", {"x": 1})
+        await tx.increment(keys, "n")
+        try:
+            await tx.update(keys, "absent", {"x": 1})
+        except HoldfastError as error:
+            caught.append(error.code)
 
     async def give_up(tx: AsyncTransaction) -> None:
         await tx.get(keys, "a")
         await tx.get(keys, "n")
-        tx.increment(keys, "n")
+        await tx.increment(keys, "n")
         raise LookupError
 
     await db.transaction(change)
     with fails("HF_KEY_NOT_FOUND"):
         await db.transaction(miss)
+    assert caught == ["HF_KEY_NOT_FOUND"]
     with pytest.raises(LookupError):
         await db.transaction(give_up)
-    assert [item.value async for item in keys.scan()] == [{"x": 1, "z": 2}, 2]
+    assert [item.value async for item in keys.scan()] == [{"x": 10**30, "z": 2}, 14]
+
+
+@pytest.mark.parametrize(("column", "runs_wanted"), [("tax", 1), ("ytd", 2)])
+async def test_a_transaction_conflicts_only_if_an_answer_changes(
+    db: AsyncClient, keys: Keys, column: str, runs_wanted: int
+) -> None:
+    await keys.set("a", {"tax": 1, "ytd": 0})
+    add = f"UPDATE {keys.name} SET ytd = ytd + $1 WHERE _key = 'a'"
+    runs = []
+
+    async def pay(tx: AsyncTransaction) -> None:
+        runs.append(tx)
+        await tx.execute(add, [1])
+        await tx.execute(add, [1])
+        await tx.query(f"SELECT {column} FROM {keys.name} WHERE _key = 'a'").all()
+        await tx.increment(keys, "n")
+        if len(runs) == 1:
+            await db.execute(add, [100])
+            await keys.increment("n", 10)
+
+    await db.transaction(pay)
+    assert len(runs) == runs_wanted
+    assert [item.value async for item in keys.scan()] == [{"tax": 1, "ytd": 102}, 11]
+
+
+async def test_a_transaction_gets_the_error_of_an_update_at_its_call(db: AsyncClient, keys: Keys) -> None:
+    await keys.set("a", {"n": 1})
+    runs = []
+
+    async def add(tx: AsyncTransaction) -> None:
+        runs.append(tx)
+        await tx.execute(f"UPDATE {keys.name} SET n = n + 1 WHERE _key = 'a'")
+        await keys.set("a", {"n": "none"})
+
+    with pytest.raises(StatementError):
+        await db.transaction(add)
+    assert len(runs) == 2
+
+
+async def test_a_transaction_keeps_the_expiry_after_evaluated_steps(db: AsyncClient, keys: Keys) -> None:
+    await keys.set("a", {"n": 1}, ttl_ms=600_000)
+    await keys.set("unsigned", 1, content_type="application/json; type=u64", ttl_ms=600_000)
+
+    async def change(tx: AsyncTransaction) -> None:
+        await tx.execute(f"UPDATE {keys.name} SET n = n + 1 WHERE _key = 'a'")
+        tx.set(keys, "a", {"n": 5}, keep_ttl=True)
+        await tx.increment(keys, "n", ttl_ms=600_000)
+        await tx.increment(keys, "n", returning="new")
+        await tx.increment(keys, "unsigned")
+        await tx.increment(keys, "unsigned", returning="new")
+
+    await db.transaction(change)
+    items = [(item.data, item.expires_at is not None) async for item in keys.scan()]
+    assert items == [(b'{"n":5}', True), (b"2", True), (b"3", True)]
+
+
+async def test_a_transaction_sees_its_writes_among_many(db: AsyncClient, keys: Keys) -> None:
+    async def fill(tx: AsyncTransaction) -> Any:
+        for i in range(20):
+            tx.set(keys, f"k{i}", {"n": 1})
+        await tx.execute(f"UPDATE {keys.name} SET n = n + 1 WHERE _key IN $1", [["k1", "k2", "k1"]])
+        await tx.execute(f"UPDATE {keys.name} SET n = n + 1 WHERE _key = 'k1'")
+        return await tx.query(f"SELECT SUM(n) AS n FROM {keys.name}").all()
+
+    assert await db.transaction(fill) == [{"n": 23}]
+
+
+async def test_a_transaction_with_too_many_checks_runs_again_with_fewer(db: AsyncClient, keys: Keys) -> None:
+    async def read_many(tx: AsyncTransaction) -> None:
+        for i in range(70):
+            names = [f"{i}/{j}" for j in range(16)]
+            await tx.query(f"SELECT n FROM {keys.name} WHERE _key IN $1", [names]).all()
+        tx.set(keys, "a", 1)
+
+    await db.transaction(read_many)
+    assert [item.value async for item in keys.scan()] == [1]
 
 
 async def test_a_transaction_runs_again_if_a_scanned_interval_changes(db: AsyncClient, keys: Keys) -> None:

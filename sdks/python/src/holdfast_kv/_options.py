@@ -174,12 +174,9 @@ class IncrementOptions(WriteOptions, Expiry, total=False):
     pass
 
 
-class DeferredPatchOptions(Expiry, total=False):
+class PatchStepOptions(Expiry, total=False):
     create: bool | None
     """Begins with `{}` if the key has no value."""
-
-
-class PatchStepOptions(DeferredPatchOptions, total=False):
     returning: Literal["new", "old"] | None
     """Returns the document from after the patch, or from before it."""
 

@@ -1,9 +1,11 @@
 """Transactions. docs/guide/transactions.md describes their guarantees and limits."""
 
+import json
 from base64 import b64encode
-from collections.abc import AsyncIterator, Callable, Mapping, Sequence
+from collections.abc import AsyncIterator, Callable, Iterator, Mapping, Sequence
 from collections.abc import Set as AbstractSet
-from typing import Any, Self, TypeVar, Unpack, overload
+from contextlib import asynccontextmanager, contextmanager
+from typing import Any, Literal, Self, TypeVar, Unpack, overload
 
 from .. import _shapes as shapes
 from .._asyncio_runtime import Mutex, Returns, checked
@@ -15,7 +17,6 @@ from .._options import (
     Bounds,
     Check,
     CommitOptions,
-    DeferredPatchOptions,
     Expiry,
     Fence,
     Key,
@@ -23,6 +24,15 @@ from .._options import (
     PatchStepOptions,
     SetStepOptions,
     given,
+)
+from .._pending_writes import (
+    PendingWrites,
+    Step,
+    Writes,
+    find_replaced,
+    list_named_steps,
+    list_steps,
+    read_expiry,
 )
 from .._process import current_process
 from .._protocol import (
@@ -36,7 +46,6 @@ from .._protocol import (
     expiry_members,
     fence_members,
     parse_item,
-    parse_key,
     patch_step,
     positive,
     present,
@@ -45,7 +54,7 @@ from .._protocol import (
     step,
     to_bytes,
 )
-from .._results import Changes, Committed, Item, Patched, statement_error
+from .._results import Changes, Committed, Counted, Item, Patched, statement_error
 from .._retries import backoff_ms, now_ms
 from .keyspace import AsyncKeyspace
 from .pagination import AsyncRows
@@ -62,11 +71,25 @@ _Read = _Name | str
 
 # After these errors, nothing was applied, and the function can run again on a newer state.
 _CONFLICTS = ("HF_CONFLICT", "HF_COMPACTED")
+# The errors of a step that the commit evaluates.
+_EVALUATION_ERRORS = (
+    "HF_KEY_NOT_FOUND",
+    "HF_PATCH_FAILED",
+    "HF_PATCH_TEST_FAILED",
+    "HF_VALUE_NOT_INTEGER",
+    "HF_VALUE_TOO_LARGE",
+    "HF_QUERY_TOO_LARGE",
+    "HF_BATCH_TOO_LARGE",
+)
+# With more written keys in its keyspaces, a statement first gets only the steps of its parameters.
+_ALL_WRITES_KEYS_MAX = 16
+# A further step of a key is computed from the snapshot, so that a loop stays within the limit of steps.
+_RELATIVE_STEPS_MAX = 8
 _BACKOFF_MS_MAX = 2000
 # The attempts of a transaction together get this many deadlines of the client.
 _DEADLINES_DEFAULT = 6
 _KEY_BYTES_MAX = 4096
-_OVERLAP = "a get, set or delete overlaps with a statement of its transaction: let one end before the other"
+_OVERLAP = "a get, set or delete overlaps with a change of its transaction: let one end before the other"
 
 
 class AsyncAtomicSteps:
@@ -244,7 +267,10 @@ class AsyncTransaction:
         revision: int | None,
         current_keys: AbstractSet[_Read],
         is_first: bool,
+        is_checked: bool,
     ) -> None:
+        # Every change reads its row, and writes the whole value.
+        self._is_checked = is_checked
         self._transport = transport
         self._lane: Lane = "starts" if is_first else "begun"
         # When the run has begun, without the wait of its first request behind other calls.
@@ -260,9 +286,11 @@ class AsyncTransaction:
         self._running_statements = 0
         # The running statements that write, or wait for the writes of another one, and all that have begun.
         self._running_exclusive = self._begun_exclusive = 0
-        self._writes: dict[_Name, dict[str, Any]] = {}
-        # The keys with patches or increments. The server evaluates those steps of `_atomic` at the commit.
-        self._deferred: set[_Name] = set()
+        self._writes = PendingWrites()
+        # The texts of the statements that have turned out to need all pending writes.
+        self._unnamed: set[str] = set()
+        # The first error of a patch or an increment. The function cannot continue after it.
+        self._change_error: Exception | None = None
         self._atomic = AsyncAtomic(transport)
         self._failure: HoldfastError | None = None
         self._is_over = False
@@ -276,22 +304,50 @@ class AsyncTransaction:
         If the read fails, the transaction fails too, even if the function catches the error.
         """
         name = self._name(keyspace, key)
-        if (written := self._writes.get(name)) is not None:
-            is_put = written["op"] == "put"
-            return parse_item(name[1], written | {"revision": 0}, keyspace.codec) if is_put else None
         begun = self._begun_exclusive
-        try:
-            await self._take_snapshot(keyspace.name, {"prefix": key}, {name})
-            item = await keyspace._get(key, {"revision": self._revision}, "begun")
-        except HoldfastError as error:
-            self._failure = self._failure or error
-            raise
-        # A later read differs if the cluster has lost writes, and must not replace the check of the first.
-        self._reads.setdefault(name, 0 if item is None else item.revision)
+        item = await self._read_after(keyspace, key, self._writes.of_key(*name))
         # A task begins later than it is created, so the statement can precede this call in the program.
         if begun != self._begun_exclusive:
             raise bad_request(_OVERLAP)
         return item
+
+    async def _read_after(
+        self, keyspace: AsyncKeyspace[T], key: Key, steps: tuple[Step, ...]
+    ) -> Item[T] | None:
+        """A key after these steps. Unless the last one replaces the stored value, that is checked."""
+        name = (keyspace.name, to_bytes(key))
+        if (last := find_replaced(steps)) is not None:
+            return (
+                parse_item(name[1], last | {"revision": 0}, keyspace.codec) if last["op"] == "put" else None
+            )
+        with self._failing():
+            if steps:
+                return await self._evaluate(keyspace, key, steps)
+            await self._take_snapshot(keyspace.name, {"prefix": key}, {name})
+            item = await keyspace._get(key, {"revision": self._revision}, "begun")
+        # A later read differs if the cluster has lost writes, and must not replace the check of the first.
+        self._reads.setdefault(name, 0 if item is None else item.revision)
+        return item
+
+    async def _evaluate(self, keyspace: AsyncKeyspace[T], key: Key, steps: tuple[Step, ...]) -> Item[T]:
+        """Lets the gateway apply steps, of which the last one leaves a value, to the row of the snapshot."""
+        name = to_bytes(key)
+        text = f'SELECT t._content_type AS type, t._value AS document FROM "{keyspace.name}" AS t'
+        state = {"writes": list(steps), **_interval_members(name, _next_key(name))}
+        response = await self._send_statement({"query": text}, state, True)
+        if not (rows := response.json["rows"]):
+            raise HoldfastError("HF_FORBIDDEN", "the token may not read the key")
+        data = _cut_document(response.content)
+        return parse_item(name, {"revision": 0, "content_type": rows[0]["type"]}, keyspace.codec, data)
+
+    @contextmanager
+    def _failing(self) -> Iterator[None]:
+        """The error of a read can follow from rows that no check covers, so it fails the transaction."""
+        try:
+            yield
+        except HoldfastError as error:
+            self._failure = self._failure or error
+            raise
 
     def scan(
         self,
@@ -314,24 +370,19 @@ class AsyncTransaction:
             if end and start >= end:
                 return [], None
             size = min(page_size, left or page_size)
-            try:
+            with self._failing():
                 await self._take_snapshot(keyspace.name, {"start": start, "end": end}, set())
                 options = {"start": start, "end": end, "revision": self._revision}
                 page = await keyspace._page(size, None, options, "begun")
                 while not page.rows and page.cursor is not None:
                     page = await keyspace._page(size, page.cursor, options, "begun")
-            except HoldfastError as error:
-                self._failure = self._failure or error
-                raise
             left = left and left - len(page.rows)
             is_last = page.cursor is None and left != 0
             stop = end if is_last else _next_key(page.rows[-1].key_bytes)
             # A statement over the same interval yields the check, for which a client must know the ranges.
-            interval = present(
-                start_base64url=encode_key(start) or None, end_base64url=encode_key(stop) or None
-            )
+            interval = _interval_members(start, stop)
             text = f'SELECT COUNT(*) AS n, MAX(t._revision) AS newest FROM "{keyspace.name}" AS t'
-            counted, _ = await self._run({"query": text}, [], interval)
+            counted, _ = await self._run({"query": text}, {}, interval)
             newest = max((row.revision for row in page.rows), default=None)
             # They differ only if the cluster has lost writes between the two requests.
             if counted["rows"] != [{"n": len(page.rows), "newest": newest}]:
@@ -369,8 +420,10 @@ class AsyncTransaction:
     ) -> AsyncQuery[Any]:
         """The rows of a `SELECT`, which uses indexes and sees the earlier writes of the transaction.
 
-        At the commit, no row that matches its condition must have been added, changed or removed. If the
-        query fails, the transaction fails too, even if the function catches the error.
+        At the commit, the rows that it names by key must give the same answer. For any other query, no row
+        that matches its condition must have been added, changed or removed.
+
+        If the query fails, the transaction fails too, even if the function catches the error.
         """
         self._open()
         return _TransactionQuery(self, text, parameters, model, given(options, PageOptions))
@@ -390,51 +443,128 @@ class AsyncTransaction:
     def set(self, keyspace: AsyncKeyspace[T], key: Key, value: T, **options: Unpack[SetStepOptions]) -> None:
         name = self._name(keyspace, key)
         put = put_step(keyspace.name, key, keyspace.codec, value, given(options, SetStepOptions))
-        if "keep_ttl" in put and (earlier := self._writes.get(name)) is not None:
-            # Only the last write of a key is sent, so it takes the expiry that the earlier one has left.
+        if "keep_ttl" in put and (earlier := find_replaced(self._writes.of_key(*name))) is not None:
+            # It takes the expiry that the write which it replaces would have left.
             del put["keep_ttl"]
-            put |= {
-                member: earlier[member] for member in ("ttl_ms", "keep_ttl", "lease") if member in earlier
-            }
-        self._writes[name] = put
+            put |= read_expiry(earlier)
+        self._writes.add(put)
 
     def delete(self, keyspace: AsyncKeyspace[Any], key: Key) -> None:
-        self._writes[self._name(keyspace, key)] = step("delete", keyspace.name, key)
+        self._writes.add(step("delete", *self._name(keyspace, key)))
 
-    def update(
+    async def update(
         self,
-        keyspace: AsyncKeyspace[Any],
+        keyspace: AsyncKeyspace[T],
         key: Key,
         members: dict[str, Any],
-        **options: Unpack[DeferredPatchOptions],
-    ) -> None:
-        """Merges members into a document (RFC 7396) at the commit, with the restrictions of `patch`."""
-        self._defer(keyspace, key).update(keyspace, key, members, **given(options, DeferredPatchOptions))
+        **options: Unpack[PatchStepOptions],
+    ) -> Patched[T] | None:
+        """Merges members into a document (RFC 7396), in the way of `patch`."""
+        with self._changing(keyspace):
+            return await self._patch("merge", keyspace, key, encode_merge_patch(members), options)
 
-    def patch(
+    async def patch(
+        self,
+        keyspace: AsyncKeyspace[T],
+        key: Key,
+        operations: Sequence[Mapping[str, Any]],
+        **options: Unpack[PatchStepOptions],
+    ) -> Patched[T] | None:
+        """Applies a JSON Patch (RFC 6902) to the value at the commit, so other writes do not conflict.
+
+        Only with `returning` does it have a result, whose revision is 0. It then reads the key like `get`.
+
+        Its errors fail the transaction, even if the function catches them. If one occurs at the commit, the
+        function runs again, and this call then reads the key and raises it.
+        """
+        with self._changing(keyspace):
+            return await self._patch("patch", keyspace, key, encode_json(operations), options)
+
+    @overload
+    async def increment(
+        self, keyspace: AsyncKeyspace[Any], key: Key, delta: int = 1, **options: Unpack[Expiry]
+    ) -> None: ...
+    @overload
+    async def increment(
         self,
         keyspace: AsyncKeyspace[Any],
         key: Key,
-        operations: Sequence[Mapping[str, Any]],
-        **options: Unpack[DeferredPatchOptions],
-    ) -> None:
-        """Applies a JSON Patch (RFC 6902) at the commit. If it fails there, the transaction raises its error.
+        delta: int = 1,
+        *,
+        returning: Literal["new"],
+        **options: Unpack[Expiry],
+    ) -> Counted: ...
+    async def increment(
+        self,
+        keyspace: AsyncKeyspace[Any],
+        key: Key,
+        delta: int = 1,
+        *,
+        returning: Literal["new"] | None = None,
+        **options: Unpack[Expiry],
+    ) -> Counted | None:
+        """Adds to a counter, in the way of `patch`."""
+        with self._changing(keyspace):
+            if returning not in (None, "new"):
+                raise bad_request(f'returning must be "new", not {returning!r}')
+            expiry = expiry_members(given(options, Expiry))
+            added = step("increment", keyspace.name, key, **expiry) | {"delta": delta}
+            _, new = await self._change(keyspace, key, added, "lease" not in expiry, returning is not None)
+            return Counted(0, False, int(new.data)) if returning and new is not None else None
 
-        The new value is unknown until then. So a later statement, or a later `get`, `set` or `delete` of
-        this key, raises `HF_BAD_REQUEST`.
+    async def _patch(
+        self, op: str, keyspace: AsyncKeyspace[T], key: Key, patch: bytes, options: PatchStepOptions
+    ) -> Patched[T] | None:
+        members = given(options, PatchStepOptions)
+        if (returning := members.pop("returning", None)) not in (None, "new", "old"):
+            raise bad_request(f'returning must be "new" or "old", not {returning!r}')
+        added = patch_step(op, keyspace.name, key, patch, members)
+        old, new = await self._change(keyspace, key, added, not read_expiry(added), returning is not None)
+        return Patched(0, False, new if returning == "new" else old, old is not None) if returning else None
+
+    @contextmanager
+    def _changing(self, keyspace: AsyncKeyspace[Any]) -> Iterator[None]:
+        try:
+            self._check_keyspace(keyspace)
+            yield
+        except Exception as error:
+            self._change_error = self._change_error or error
+            raise
+
+    async def _change(
+        self, keyspace: AsyncKeyspace[T], key: Key, added: Step, keeps_expiry: bool, is_returned: bool
+    ) -> tuple[Item[T] | None, Item[T] | None]:
+        """Adds a patch or an increment. If its result is needed, it becomes a put of that result.
+
+        Returns the old and the new item then. With `keeps_expiry`, its expiry applies only to a new key.
         """
-        self._defer(keyspace, key).patch(keyspace, key, operations, **given(options, DeferredPatchOptions))
+        name = (keyspace.name, to_bytes(key))
 
-    def increment(
-        self, keyspace: AsyncKeyspace[Any], key: Key, delta: int = 1, **options: Unpack[Expiry]
-    ) -> None:
-        """Adds to a counter at the commit, with the restrictions of `patch`."""
-        self._defer(keyspace, key).increment(keyspace, key, delta, **options)
+        def leave_to_commit() -> bool:
+            if is_returned or self._is_checked or len(self._writes.of_key(*name)) >= _RELATIVE_STEPS_MAX:
+                return False
+            self._writes.add(added)
+            return True
 
-    def _defer(self, keyspace: AsyncKeyspace[Any], key: Key) -> AsyncAtomic:
-        self._check_keyspace(keyspace)
-        self._deferred.add((keyspace.name, to_bytes(key)))
-        return self._atomic
+        if not self._running_exclusive and leave_to_commit():
+            return None, None
+        async with self._running(is_exclusive=True):
+            if leave_to_commit():
+                return None, None
+            steps = self._writes.of_key(*name)
+            # With the check of this read, an error of the step is validated like an exception.
+            old = await self._read_after(keyspace, key, steps)
+            try:
+                new = await self._evaluate(keyspace, key, (*steps, added))
+            except HoldfastError as error:
+                if error.code not in _EVALUATION_ERRORS:
+                    self._failure = self._failure or error
+                raise
+            is_kept = keeps_expiry and old is not None
+            expiry = read_expiry((find_replaced(steps) or {"keep_ttl": True}) if is_kept else added)
+            content = b64encode(new.data).decode()
+            self._writes.add(step("put", *name, base64=content, content_type=new.content_type, **expiry))
+            return old, new
 
     def fence(self, lock: Fence) -> None:
         """The transaction raises `HF_LOCK_NOT_HELD` unless this grant still holds its lock at the commit."""
@@ -459,60 +589,70 @@ class AsyncTransaction:
     async def _run(
         self,
         body: dict[str, Any],
-        writes: list[dict[str, Any]] | None,
+        writes: Writes | None,
         interval: dict[str, str] | None = None,
         keeps_digits: bool = False,
         *,
         is_change: bool = False,
-    ) -> tuple[dict[str, Any], list[dict[str, Any]]]:
+    ) -> tuple[dict[str, Any], Writes]:
         """Runs one page of a statement, and returns it with the `writes` that it has seen.
 
         By default, those are the pending ones.
         """
         self._open()
-        if writes is None and self._deferred:
-            raise bad_request(
-                "a statement cannot see the patches and increments of its transaction: run it first"
-            )
         if writes is None and not (is_change or self._running_exclusive):
-            writes = list(self._writes.values())
-        is_exclusive = writes is None
+            writes = self._writes.copy_for(body["query"])
+        async with self._running(is_exclusive=writes is None):
+            writes = self._writes.copy_for(body["query"]) if writes is None else writes
+            with self._failing():
+                page = await self._send_with(body, writes, interval or {}, keeps_digits)
+                check_numbers(page["rows"])
+            for write in page["transaction"]["writes"]:
+                self._writes.add(write, includes_earlier=True)
+            return page, writes
+
+    @asynccontextmanager
+    async def _running(self, *, is_exclusive: bool) -> AsyncIterator[None]:
+        """Waits for the earlier statements and changes."""
         self._begun_exclusive += is_exclusive
         self._running_exclusive += is_exclusive
         self._running_statements += 1
         try:
             async with self._statement_mutex:
-                writes = list(self._writes.values()) if writes is None else writes
-                page = await self._send_statement(
-                    body | {"transaction": {"writes": writes, "checked": True, **(interval or {})}},
-                    keeps_digits,
-                )
-                self._open()
-                effects = page["transaction"]
-                if "reads" in effects:
-                    self._statement_reads[effects["reads"]] = effects["scope"]
-                if effects["writes"] and list(self._writes.values()) != writes:
-                    raise bad_request("the transaction has written while a statement was running")
-                for write in effects["writes"]:
-                    self._writes[write["keyspace"], parse_key(write)] = write
-                return page, writes
+                yield
         finally:
             self._running_statements -= 1
             self._running_exclusive -= is_exclusive
 
-    async def _send_statement(self, body: dict[str, Any], keeps_digits: bool) -> dict[str, Any]:
-        try:
-            # The first statement that reads rows determines the snapshot.
-            async with self._snapshot_mutex:
-                request = Request("POST", "/v1/query", "read", {}, body=body, keeps_digits=keeps_digits)
-                request.query |= present(revision=self._revision)
-                page: dict[str, Any] = (await self._send(request, shapes.TRANSACTION_RESULT)).json
-                self._revision = self._revision or page["revision"] or None
-            check_numbers(page["rows"])
-        except HoldfastError as error:
-            self._failure = self._failure or error
-            raise
-        return page
+    async def _send_with(
+        self, body: dict[str, Any], writes: Writes, interval: dict[str, str], keeps_digits: bool
+    ) -> dict[str, Any]:
+        """Sends a statement with those of the writes that it can see."""
+        has_many = sum(map(len, writes.values())) > _ALL_WRITES_KEYS_MAX
+        if has_many and not self._is_checked and body["query"] not in self._unnamed:
+            state = {"writes": list_named_steps(writes, body["parameters"]), "partial": True}
+            page = (await self._send_statement(body, state, keeps_digits)).json
+            if not page["transaction"].get("needs_all_writes"):
+                return page
+            self._unnamed.add(body["query"])
+        state = {"writes": list_steps(writes), "checked": self._is_checked, **interval}
+        return (await self._send_statement(body, state, keeps_digits)).json
+
+    async def _send_statement(
+        self, body: dict[str, Any], state: dict[str, Any], keeps_digits: bool
+    ) -> Response:
+        """Sends one request, and keeps its checks."""
+        # The first statement that reads rows determines the snapshot.
+        async with self._snapshot_mutex:
+            body = body | {"transaction": state}
+            request = Request("POST", "/v1/query", "read", {}, body=body, keeps_digits=keeps_digits)
+            request.query |= present(revision=self._revision)
+            response = await self._send(request, shapes.TRANSACTION_RESULT)
+            self._revision = self._revision or response.json["revision"] or None
+        self._open()
+        if "reads" in (effects := response.json["transaction"]):
+            self._statement_reads[effects["reads"]] = effects["scope"]
+        return response
 
     def _list_reads(self) -> AbstractSet[_Read]:
         return {*self._reads, *self._statement_reads.values()}
@@ -537,23 +677,36 @@ class AsyncTransaction:
         self._check_keyspace(keyspace)
         if self._running_exclusive:
             raise bad_request(_OVERLAP)
-        if (name := (keyspace.name, to_bytes(key))) in self._deferred:
-            raise bad_request("the key has a patch or an increment, whose result is unknown until the commit")
-        return name
+        return keyspace.name, to_bytes(key)
 
-    def _drop_effects(self) -> None:
-        self._writes = {}
-        self._atomic = AsyncAtomic(self._transport)
+    def _needs_checks(self, error: HoldfastError) -> bool:
+        """Whether a checked run could avoid this error, or would get it at the call that causes it."""
+        # A statement has a check for each key that it names.
+        has_many_checks = error.code == "HF_BATCH_TOO_LARGE" and bool(self._statement_reads)
+        is_of_step = error.code in _EVALUATION_ERRORS and self._writes.has_relative_steps
+        return not self._is_checked and (has_many_checks or is_of_step)
 
-    async def _commit(self) -> Committed:
+    async def _commit(self, has_effects: bool) -> Committed:
+        if has_effects:
+            self._atomic._steps = self._writes.list_all()
+        else:
+            self._atomic = AsyncAtomic(self._transport)
         for (keyspace, key), revision in self._reads.items():
             self._atomic._add("checks", step(None, keyspace, key, revision=revision))
         for reads in self._statement_reads:
             self._atomic._add("checks", {"reads": reads})
-        # No write follows a deferred step of its key, so the writes come first. Nobody reads the results.
-        self._atomic._steps[:0] = self._writes.values()
-        self._atomic._parsers.clear()
         return await self._atomic._commit({}, self._lane)
+
+
+def _cut_document(content: bytes) -> bytes:
+    """The column `document` of the first row of a response, with its spelling."""
+    text = content.decode().partition(',"document":')[2]
+    _, end = json.JSONDecoder(parse_int=str, parse_float=str).raw_decode(text)
+    return text[:end].encode()
+
+
+def _interval_members(start: bytes, end: bytes) -> dict[str, Any]:
+    return present(start_base64url=encode_key(start) or None, end_base64url=encode_key(end) or None)
 
 
 def _prefix_end(prefix: bytes) -> bytes:
@@ -586,7 +739,7 @@ class _TransactionQuery(AsyncQuery[Any]):
     ) -> None:
         super().__init__(transaction._transport, text, parameters, model, options)
         self._transaction = transaction
-        self._writes: list[dict[str, Any]] | None = None
+        self._writes: Writes | None = None
 
     async def _send(self, body: dict[str, Any]) -> dict[str, Any]:
         # All pages show the writes from before the first one, so a loop does not meet its own writes.
@@ -604,17 +757,18 @@ async def run_transaction(
     checked_revision: int | None = None
     checked_keys: AbstractSet[_Read] = set()
     attempts = 0
+    is_checked = False
     while True:
-        tx = AsyncTransaction(transport, checked_revision, checked_keys, not attempts)
+        tx = AsyncTransaction(transport, checked_revision, checked_keys, not attempts, is_checked)
         cause = None
         raised: Exception | None = None
+        is_validated = False
         try:
             try:
                 result = await checked(function(tx))
             except Exception as error:
                 # Like a result, it follows from the reads, so it is passed on only if they were current.
                 raised = error
-                tx._drop_effects()
             finally:
                 tx._is_over = True
             tx._check_process()
@@ -622,8 +776,11 @@ async def run_transaction(
                 raise tx._failure
             if tx._running_statements and raised is None:
                 raise bad_request("the function of a transaction has ended before one of its statements")
-            is_read_only = not (tx._writes or tx._atomic._steps or tx._atomic._parts)
-            if (is_read_only and tx._list_reads() <= tx._current_keys) or (commit := await tx._commit()):
+            raised = tx._change_error if raised is None else raised
+            is_read_only = raised is not None or (tx._writes.is_empty and not tx._atomic._parts)
+            is_current = is_read_only and tx._list_reads() <= tx._current_keys
+            if is_current or (commit := await tx._commit(not is_read_only)):
+                is_validated = True
                 if raised is not None:
                     raise raised
                 return result
@@ -632,8 +789,10 @@ async def run_transaction(
         except HoldfastError as error:
             # A commit fails like this if a range was split after a statement has read it.
             is_split = error.code == "HF_PRECONDITION_FAILED" and error is not raised
-            if not (error.code in _CONFLICTS or is_split) or error.outcome != "not_applied":
+            needs_checks = not is_validated and tx._needs_checks(error)
+            if not (error.code in _CONFLICTS or is_split or needs_checks) or error.outcome != "not_applied":
                 raise
+            is_checked |= needs_checks
             cause, checked_revision, checked_keys = error, None, set()
         # Transactions that have failed together must not retry together.
         delay_ms = backoff_ms(attempts, now_ms() - tx._began_ms, _BACKOFF_MS_MAX)

@@ -57,6 +57,7 @@ export function createModelOverHttp(cluster: ProcessCluster, options: ModelOverH
     deadlineMs,
     hasCoordination: !hasOnlyKeys,
     hasSchemas: !hasOnlyKeys,
+    hasLists: !hasOnlyKeys,
     rangeChangeMs: RANGE_CHANGE_MS,
     rangeOperators: RANGE_OPERATORS,
   });

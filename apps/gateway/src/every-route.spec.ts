@@ -117,6 +117,9 @@ const schemas = {
 const statements: StoreClient['statements'] = {
   page: async () => ({ rows: ['{"_key":"k"}'], revision: revision(7) }),
 };
+const lists = {
+  transact: async () => ({ results: [{ rows: ['{"_key":"k"}'] }], revision: revision(7), replayed: false }),
+} as unknown as StoreClient['lists'];
 
 /** The query that a path needs for a successful response. */
 const QUERIES: Readonly<Record<string, string>> = {
@@ -138,6 +141,7 @@ const BODIES: Readonly<Record<string, object>> = {
   '/v1/keyspaces/{keyspace}/schema': {},
   '/v1/keyspaces/{keyspace}/keys/{key}:change': { add: ['pen'] },
   '/v1/query': { query: 'SELECT _key FROM x' },
+  '/v1/statements': { statements: [{ query: 'SELECT _key FROM x' }] },
 };
 const operations = Object.entries(PATHS).flatMap(([path, item]) =>
   Object.entries(item).map(([method, operation]) => ({ method, path, operation })),
@@ -157,6 +161,7 @@ beforeAll(async () => {
       indexes,
       schemas,
       statements,
+      lists,
     }),
   );
   await app.listen(0, '127.0.0.1');

@@ -21,11 +21,13 @@ from holdfast_kv import (
     AsyncKeyspace,
     AsyncTransaction,
     BatchError,
+    ExpectationError,
     FeedEvent,
     HoldfastError,
     Item,
     NewMessage,
     RangeDeletionError,
+    Statement,
     StatementError,
 )
 
@@ -588,3 +590,22 @@ async def test_administration(db: AsyncClient, keys: Keys) -> None:
     await db.cluster.merge(keys.name, "m")
     with pytest.raises(HoldfastError, match="99"):
         await db.cluster.remove_node(99)
+
+
+async def test_runs_a_list_of_statements_once(db: AsyncClient, keys: Keys) -> None:
+    await keys.set("a", {"n": 1})
+    queue = keys.queue("mail")
+    text = f"UPDATE {keys.name} SET n = n - 1 WHERE _key = $1 AND n > 0 RETURNING n"
+    insert = f"INSERT INTO {keys.name} (_key, n) VALUES ('b', 1)"
+    statements: list[Statement | str] = [Statement(text, ["a"], expect=(1, None)), insert]
+    for replayed in (False, True):
+        done = await db.transact(statements, enqueue=[queue.message(1)], idempotency_key=keys.name)
+        assert [(result.rows, result.changed) for result in done.results] == [([{"n": 0}], 1), ([], 1)]
+        assert done.replayed == replayed
+    assert (await queue.stats()).ready == 1
+    with pytest.raises(ExpectationError) as missed:
+        await db.transact(statements)
+    assert (missed.value.statement, missed.value.count) == (0, 0)
+    with pytest.raises(ExpectationError) as failed:
+        await db.transact([insert])
+    assert [row.key for row in failed.value.failures] == ["b"]

@@ -29,6 +29,8 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
     /^(\w+(Lease|Lock|Election|Leadership|Messages?|Queues?|QueueSchedules?|RateLimit)|campaign|resign)\b|[ .](Holdfast-(Fence|Lease)|lease|fences?|enqueue|acknowledge|cancel|reschedule)\b/,
   'schemas: other runs of the model change them, and they have tests of their own':
     /^(\w+Schema|listViolations)\b/,
+  'lists of statements: other runs of the model send them, and they have tests of their own':
+    /^executeStatements\b/,
   'change feeds: other runs of the model consume them, and they have tests of their own': /^\w+Feeds?\b/,
   'sent only for concurrent calls, as in the last test of this file': /^executePipeline\b/,
   'another spelling of an option that is generated': new RegExp(

@@ -98,6 +98,17 @@ describe.each(WAYS)('over %s', (scheme) => {
     expect([code, err]).toEqual([1, expect.stringMatching(/^\{"s":"\\ud83d"\}\n.*outcome: applied/)]);
   });
 
+  it('runs the statements between BEGIN and COMMIT as one transaction', async () => {
+    const insert = (key: string): string =>
+      `INSERT INTO "default" (_key, n) VALUES ('${prefix}list/${key}', 1);\n`;
+    const count = `SELECT COUNT(*) AS n FROM "default" WHERE _key LIKE '${prefix}list/%';\n`;
+    const script = `BEGIN;\n${insert('a')}${count}COMMIT;\nBEGIN;\n${insert('b')}${insert('a')}COMMIT;\n${insert('c')}`;
+    const { code, out, err } = await start(['query', '--json'], environment(), script).ended;
+    expect([code, out.split('\n')[1]]).toEqual([1, '{"n":1}']);
+    expect(err).toContain('nothing was applied');
+    expect(await done('query', count, '--json')).toBe('{"n":1}\n');
+  });
+
   it('does not report success for statements that a closed pipe has cut short', FULL_SCALE_ONLY, async () => {
     const running = start(['query'], environment(), 'SELECT COUNT(*) FROM "default";\n'.repeat(20));
     running.process.stdout?.destroy();

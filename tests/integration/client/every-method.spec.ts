@@ -210,6 +210,11 @@ describe.each(WAYS.toSorted((a, b) => b.localeCompare(a)))('over %s', (way) => {
     expect((await queue.receive({ maxMessages: 9 })).map(({ body }) => body)).toEqual([3, 4]);
   });
 
+  it('runs a list of statements', async () => {
+    const enqueue = [track('Queue', db.queue<number>('listed')).message(1)];
+    expect((await db.transact(['SELECT 1 AS n'], { enqueue })).results).toMatchObject([{ rows: [{ n: 1 }] }]);
+  });
+
   it('scans inside a transaction', async () => {
     const rows = db.transaction((tx) =>
       collect(track('TransactionKeys', tx.in(db.keyspace('users'))).scan()),

@@ -71,6 +71,7 @@ const REQUESTS: Readonly<Record<Caller, Readonly<Record<string, object | null>>>
     'POST /v1/pipeline': { requests: [{ method: 'DELETE', target: '/v1/keyspaces/roles/keys/x' }] },
     'POST /v1/transactions': { then: steps('delete') },
     'POST /v1/query': { query: "INSERT INTO roles (_key, n) VALUES ('x', 1)" },
+    'POST /v1/statements': { statements: [{ query: "DELETE FROM roles WHERE _key = 'x'" }] },
     'POST /v1/tokens': { grants: [{ role: 'write', keyspace: 'roles' }] },
     'POST /v1/leases': { ttl_ms: 60_000 },
     'POST /v1/leases/1:renew': null,

@@ -133,7 +133,7 @@ function denoRead(part: string): Uint8Array {
 /** Operations other than GET and HEAD that change neither configuration nor rights, by the reason. */
 const NOT_ADMINISTRATIVE: Readonly<Record<string, string>> = {
   'accesses data, which is audited per keyspace':
-    'putKey patchKey deleteKey incrementKey changeSet deleteKeys executeBatch executePipeline executeTransaction acquireLock renewLock releaseLock ' +
+    'putKey patchKey deleteKey incrementKey changeSet deleteKeys executeBatch executePipeline executeTransaction executeStatements acquireLock renewLock releaseLock ' +
     'campaign renewLeadership resign enqueueMessages receiveMessages extendMessage acknowledgeMessage retryMessage redriveMessages ' +
     'discardMessages cancelMessage rescheduleMessage replaceMessage purgeQueue deleteQueue takeRateLimit resetRateLimit',
   'changes records only during a rotation, whose test checks their audit records': 'rewrapSecrets',
@@ -492,6 +492,7 @@ it('records a read for every write that returns stored data, and the keys of a l
   const patch = { op: 'merge', keyspace: 'notes', key: 'a', value: { a: 3 } };
   const cases: readonly (readonly [line: string, body: unknown, actions: readonly string[]])[] = [
     ['POST /v1/query', { query: 'UPDATE notes SET a = 2 WHERE a = 1 RETURNING *' }, both],
+    ['POST /v1/statements', { statements: [{ query: 'UPDATE notes SET a = 1 WHERE a = 2' }] }, both],
     ['POST /v1/batch', { operations: [patch] }, ['data.write']],
     ['POST /v1/batch', { operations: [{ ...patch, return: 'old' }] }, both],
     // oxlint-disable-next-line unicorn/no-thenable -- The member of the HTTP API.

@@ -220,6 +220,10 @@ const SURFACES: Readonly<Record<string, Surface>> = {
         call({ ...READ, idempotencyKey: name, pageSize: count, bigint: flag }),
       ],
       transaction: [ofType(() => undefined), call()],
+      transact: [
+        list(['DELETE FROM "default" WHERE TRUE'], [], [1], [{ statement: 'SELECT 1', expect: -1 }]),
+        call({ enqueue: list([], [1]), idempotencyKey: name, bigint: flag }),
+      ],
       batch: [],
       operation: [name, call()],
       execute: [operation, optional(instance(undefined))],
@@ -275,6 +279,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
     others: ['toStep', 'nameFor'],
     methods: () => ({
       enqueue: [value, call({ ...MESSAGE, deduplicationId: name, idempotencyKey: name })],
+      message: [value, options({ ...MESSAGE, deduplicationId: name })],
       enqueueMany: [list([1], [undefined]), call({ ...MESSAGE, deduplicationId: unsupported })],
       receive: [call(DEMAND)],
       work: [ofType(() => undefined), options({ concurrency: count, visibilityMs: count })],

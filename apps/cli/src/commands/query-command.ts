@@ -6,6 +6,7 @@ import {
   listResultColumns,
   StatementError,
   type StatementPage,
+  type StatementRunner,
   sumOfChanges,
 } from '@holdfast/client';
 import { type Format, FORMATS } from '@holdfast/import';
@@ -16,6 +17,7 @@ import { connectionOptions, type ConnectionOptions, openClient } from '../connec
 import { type Output, OutputError } from '../output.ts';
 import { planText, ResultTable } from '../query/result-table.ts';
 import { resolveHistoryFile, StatementReader } from '../query/statement-reader.ts';
+import { splitTransaction } from '../query/transaction-block.ts';
 import { DocumentWriter } from '../rows/document-writer.ts';
 import { standardInput } from '../standard-input.ts';
 import { nonEmpty, UsageError } from '../usage-error.ts';
@@ -101,6 +103,43 @@ class StatementPrinter {
 
   /** @param parameters JSON texts @throws HoldfastError */
   async run(text: string, parameters: readonly string[], signal?: AbortSignal): Promise<void> {
+    const listed = splitTransaction(text);
+    if (listed === undefined) return this.#print(text, parameters, this.#client.statements, signal);
+    const { consistency = 'strong', revision, deadlineMs, idempotencyKey: key, atomic } = this.#options;
+    if (parameters.length > 0 || consistency !== 'strong' || revision !== undefined || !atomic)
+      throw new UsageError('a transaction takes no parameters, --consistency, --revision or --no-atomic');
+    if (listed.length === 0) return this.#output.note('nothing was applied');
+    const result = await this.#client.listRunner.transact({
+      statements: listed.map((one) => ({ text: one, parameters: [] })),
+      enqueue: [],
+      deadlineMs,
+      idempotencyKey: key === undefined ? undefined : Buffer.from(key),
+    });
+    if ('failure' in result) {
+      const { statement, changes } = result.failure;
+      if (changes !== undefined) this.#changes(changes);
+      return this.#output.note(
+        `nothing was applied, because this statement has failed: ${listed[statement]}`,
+      );
+    }
+    try {
+      for (const [i, page] of result.results.entries())
+        await this.#print(listed[i], [], {
+          page: () => Promise.resolve({ ...page, revision: result.revision }),
+        });
+    } catch (error) {
+      if (!(error instanceof UsageError) || result.results.every(({ changes }) => changes === undefined))
+        throw error;
+      throw toAppliedError(`the transaction was applied, but ${error.message}`);
+    }
+  }
+
+  async #print(
+    text: string,
+    parameters: readonly string[],
+    source: StatementRunner,
+    signal?: AbortSignal,
+  ): Promise<void> {
     const { consistency, revision, deadlineMs, idempotencyKey, atomic } = this.#options;
     const options = {
       atomic: atomic ? undefined : atomic,
@@ -129,14 +168,12 @@ class StatementPrinter {
     let rows = 0;
     const warned = new Set<string>();
     do {
-      const page = await this.#client.statements
-        .page({ ...options, text, parameters, cursor })
-        .catch((error: unknown) => {
-          // The outcome of this error is that of one page.
-          if (changes === undefined || !(error instanceof HoldfastError)) throw error;
-          this.#changes(changes);
-          throw new StatementError(changes, error);
-        });
+      const page = await source.page({ ...options, text, parameters, cursor }).catch((error: unknown) => {
+        // The outcome of this error is that of one page.
+        if (changes === undefined || !(error instanceof HoldfastError)) throw error;
+        this.#changes(changes);
+        throw new StatementError(changes, error);
+      });
       for (const warning of page.warnings ?? []) {
         if (!warned.has(warning)) this.#output.note(`warning: ${warning}`);
         warned.add(warning);

@@ -10,6 +10,7 @@ export const PROMPT_HELP = `A statement ends with ";", and can have several line
   EXPLAIN SELECT * FROM users WHERE email = 'ada@example.com';
 
 A keyspace takes the place of a table, and the fields of its JSON values that of columns.
+The statements between "BEGIN;" and "COMMIT;" are sent together, as one transaction.
 Strings have single quotes. docs/reference/sql.md describes the language.
 
   Tab        complete a keyword, a function or a keyspace; press it twice for a list

@@ -7,6 +7,7 @@ import { homeDirectory } from '../home-directory.ts';
 import { UsageError } from '../usage-error.ts';
 import { complete } from './completion.ts';
 import { PROMPT_HELP } from './prompt-help.ts';
+import { QUOTED } from './transaction-block.ts';
 
 const PROMPT = 'holdfast> ';
 const CONTINUED = '      ...> ';
@@ -110,7 +111,7 @@ export class StatementReader implements Disposable {
   #take(line: string): void {
     if (this.#typed.length === 0 && /^\s*(?:exit|quit|\\q)\s*;?\s*$/i.test(line)) return this.#end();
     if (this.#typed.length > 0 || line.trim() !== '') this.#typed.push(line);
-    if (line.includes(';') && skeleton(this.#typed).endsWith(';')) this.#complete();
+    if (line.includes(';') && isComplete(skeleton(this.#typed))) this.#complete();
     else this.#prompt();
   }
 
@@ -153,13 +154,16 @@ export class StatementReader implements Disposable {
   }
 }
 
+/** A transaction is passed on as a whole. */
+function isComplete(text: string): boolean {
+  return text.endsWith(';') && (!/^BEGIN\b/i.test(text) || /;\s*(?:COMMIT|ROLLBACK)\s*;/i.test(text));
+}
+
 /** The text without its comments, and with an `x` for each string, quoted name and unfinished comment. */
 function skeleton(lines: readonly string[]): string {
   return lines
     .join('\n')
-    .replaceAll(/(--[^\r\n]*|\/\*[^]*?\*\/)|\/\*[^]*|'[^']*'?|"[^"]*"?/g, (_, comment?: string) =>
-      comment === undefined ? 'x' : ' ',
-    )
+    .replaceAll(QUOTED, (_, comment?: string) => (comment === undefined ? 'x' : ' '))
     .trim();
 }
 

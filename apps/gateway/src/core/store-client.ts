@@ -9,6 +9,7 @@ export type StoreClient = Pick<
   | 'watch'
   | 'topology'
   | 'statements'
+  | 'lists'
   | 'coordination'
   | 'keyspaces'
   | 'keyspaceAdmin'

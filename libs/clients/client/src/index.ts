@@ -80,6 +80,14 @@ export type {
 export type { Query, QueryPage } from './api/query/query.ts';
 export { sql, type Statement } from './api/query/sql-template.ts';
 export { StatementError, UnreadableRowsError } from './api/query/statement-error.ts';
+export {
+  ExpectationError,
+  type ExpectedStatement,
+  type PreparedMessage,
+  type StatementResult,
+  type TransactOptions,
+  type TransactResult,
+} from './api/query/transact.ts';
 export { RangeDeletionError } from './api/range-deletion-error.ts';
 export type {
   ConcurrentValues,
@@ -106,10 +114,16 @@ export {
   type ChangedRows,
   findOperation,
   type GrantedRows,
+  LIST_STATEMENTS_MAX,
+  type ListFailure,
+  type ListPagesRequest,
+  type ListRequest,
+  type ListResult,
   listResultColumns,
   PARAMETERS_MAX as STATEMENT_PARAMETERS_MAX,
   type PlanStep,
   QUERY_CHARS_MAX as STATEMENT_CHARS_MAX,
+  type RowBounds,
   STATEMENT_ROWS_MAX,
   type StatementPage,
   type StatementRequest,

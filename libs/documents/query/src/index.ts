@@ -23,6 +23,20 @@ export { type CoordinatorOptions, QueryCoordinator } from './coordinator/query-c
 export { encodeStatementCursor } from './coordinator/statement-cursor.ts';
 export { applyStep, type Content, isRelativeStep } from './change/pending-steps.ts';
 export { listParameterStrings } from './coordinator/transaction-view.ts';
+export {
+  checkList,
+  isWritingList,
+  LIST_STATEMENTS_MAX,
+  type ListedResult,
+  type ListedStatement,
+  type ListEnding,
+  type ListFailure,
+  type ListPagesRequest,
+  type ListRequest,
+  type ListResult,
+  type ListRunner,
+  type RowBounds,
+} from './coordinator/statement-list.ts';
 export { findOperation, generateStatementKey } from './coordinator/statement-record.ts';
 export {
   type ChangedRows,

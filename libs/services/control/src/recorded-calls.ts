@@ -1,7 +1,15 @@
-import { decodeJsonObject, type Kernels, sleep, toHex, utf8 } from '@holdfast/io';
-import { type CallOptions, computeFingerprint, type Idempotency, type Transport } from '@holdfast/transport';
+import { decodeJsonObject, EMPTY_BYTES, type Kernels, type Revision, sleep, toHex, utf8 } from '@holdfast/io';
+import {
+  type CallOptions,
+  computeFingerprint,
+  type Idempotency,
+  type RequestedCheck,
+  type RequestedStep,
+  type Transport,
+} from '@holdfast/transport';
 import {
   afterChange,
+  Condition,
   type ErrorCode,
   hasCode,
   HoldfastError,
@@ -34,10 +42,22 @@ export interface CallOutcome {
   readonly principal: string | undefined;
   /** `unknown` also while it is running. */
   readonly outcome: Outcome;
+  /** It has a {@link CallRecordRow}. */
+  readonly isTransaction: boolean;
   readonly code: ErrorCode | undefined;
   readonly revision: number;
   /** When the record is deleted, in milliseconds since 1970. */
   readonly expiresAtMs: number;
+}
+
+/** The record of a call that is one transaction, which writes the record itself. Its result is JSON data. */
+export interface CallRecordRow<T> {
+  /** The check and the step for the commit. @param code the result describes a refusal, and nothing else is committed */
+  toParts(result: T, code?: ErrorCode): { readonly check: RequestedCheck; readonly step: RequestedStep };
+  /** Records an error, unless the call has a record. Returns whether it has done so. */
+  refuse(error: HoldfastError, options: CallOptions): Promise<boolean>;
+  /** @throws HoldfastError `HF_IDEMPOTENCY_MISMATCH` if the key belongs to another request; a recorded error */
+  read(options: CallOptions): Promise<{ readonly result: T; readonly revision: Revision } | undefined>;
 }
 
 type Ending =
@@ -48,6 +68,7 @@ interface CallRecord {
   readonly fingerprint: string;
   readonly principal?: string | undefined;
   readonly ttlMs: number;
+  readonly isTransaction?: true | undefined;
   /** Absent while the call is running. */
   readonly ending?: Ending | undefined;
 }
@@ -73,18 +94,14 @@ export class RecordedCalls {
    * @throws HoldfastError `HF_IDEMPOTENCY_MISMATCH` if the key belongs to another request; the errors of `change`
    */
   async run<T>(call: RecordedCall, change: () => Promise<T>): Promise<T> {
-    const { idempotencyKey, idempotencyScope, principal, deadlineMs = this.#transport.deadlineMs } = call;
+    const { idempotencyKey, deadlineMs = this.#transport.deadlineMs } = call;
     if (idempotencyKey === undefined || idempotencyKey.length === 0) return change();
     const { clock } = this.#transport;
     const endsAtMs = clock.monotonicMs() + deadlineMs;
     const records = new ClusterRecords(this.#transport, decodeRecord, await call.openKeyspace?.());
-    const key = toRecordKey(idempotencyKey);
-    const fingerprint = toHex(computeFingerprint(this.#kernels, { request: call.request, principal }));
-    const ttlMs = idempotencyScope === 'call' ? IDEMPOTENCY_BRIEF_WINDOW_MS : IDEMPOTENCY_WINDOW_MS;
-    const write = (before: number, ending?: Ending): Promise<number | undefined> => {
-      const value = utf8(JSON.stringify({ fingerprint, principal, ttlMs, ending } satisfies CallRecord));
-      return records.write(key, before, [{ kind: OpKind.put, key, value, ttlMs }], call);
-    };
+    const { key, fingerprint, toStep } = this.#identify(call);
+    const write = (before: number, ending?: Ending): Promise<number | undefined> =>
+      records.write(key, before, [toStep(ending)], call);
     const execute = async (revision: number, isFirst: boolean): Promise<T> => {
       // The caller gets the ending, also if it cannot be recorded.
       const ignore = (): void => undefined;
@@ -118,19 +135,54 @@ export class RecordedCalls {
         const { ending } = stored.record;
         if (call.isRepeatable === true && toOutcome(ending) === 'unknown')
           return execute(stored.revision, false);
-        if (ending !== undefined && 'code' in ending) {
-          const { code, outcome, detail } = ending;
-          throw new HoldfastError(code, {
-            outcome,
-            retryable: false,
-            ...(detail !== undefined && { detail }),
-          });
-        }
-        if (ending !== undefined) return ending.result as T;
+        if (ending !== undefined) return unwrap(ending) as T;
         if (clock.monotonicMs() + POLL_MS >= endsAtMs)
           throw new HoldfastError('HF_TIMEOUT', { outcome: 'unknown', detail: REPEATED });
       }
     }
+  }
+
+  /** @param call has an idempotency key @param keyspace an internal one */
+  openRow<T>(call: RecordedCall, keyspace: string): CallRecordRow<T> {
+    const records = new ClusterRecords(this.#transport, decodeRecord, keyspace);
+    const { key, fingerprint, toStep } = this.#identify(call, true);
+    return {
+      toParts: (result, code) => ({
+        check: { keyspace, key, condition: Condition.absent },
+        step: { ...toStep({ result, ...(code && { code, outcome: 'not_applied' }) }), keyspace },
+      }),
+      async refuse({ code, outcome, detail }, options) {
+        return (await records.write(key, 0, [toStep({ code, outcome, detail })], options)) !== undefined;
+      },
+      async read(options) {
+        const stored = await records.read(key, options);
+        if (stored === undefined) return undefined;
+        const { record, revision } = stored;
+        if (record.fingerprint !== fingerprint || record.ending === undefined)
+          throw new HoldfastError('HF_IDEMPOTENCY_MISMATCH');
+        return { result: unwrap(record.ending) as T, revision };
+      },
+    };
+  }
+
+  #identify(
+    { idempotencyKey = EMPTY_BYTES, idempotencyScope, principal, request }: RecordedCall,
+    isTransaction?: true,
+  ): {
+    readonly key: Uint8Array;
+    readonly fingerprint: string;
+    readonly toStep: (ending: Ending | undefined) => RequestedStep;
+  } {
+    const key = toRecordKey(idempotencyKey);
+    const fingerprint = toHex(computeFingerprint(this.#kernels, { request, principal }));
+    const ttlMs = idempotencyScope === 'call' ? IDEMPOTENCY_BRIEF_WINDOW_MS : IDEMPOTENCY_WINDOW_MS;
+    const toStep = (ending: Ending | undefined): RequestedStep => {
+      const value = utf8(
+        JSON.stringify({ fingerprint, principal, ttlMs, isTransaction, ending } satisfies CallRecord),
+      );
+      return { kind: OpKind.put, key, value, ttlMs };
+    };
+    return { key, fingerprint, toStep };
   }
 
   /** Reads the outcome of a call. Undefined if there is no record. @param keyspace that of {@link RecordedCall.openKeyspace} */
@@ -150,11 +202,19 @@ export class RecordedCalls {
     return {
       principal,
       outcome: toOutcome(ending),
+      isTransaction: record.isTransaction === true,
       code,
       revision,
       expiresAtMs: wallMsOfRevision(revision) + ttlMs,
     };
   }
+}
+
+/** A refusal can have a result too, which then describes it. @throws HoldfastError the recorded one */
+function unwrap(ending: Ending): unknown {
+  if ('result' in ending || !('code' in ending)) return (ending as { readonly result?: unknown }).result;
+  const { code, outcome, detail } = ending;
+  throw new HoldfastError(code, { outcome, retryable: false, ...(detail !== undefined && { detail }) });
 }
 
 function toRecordKey(idempotencyKey: Uint8Array): Uint8Array {

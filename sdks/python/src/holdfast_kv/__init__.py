@@ -29,7 +29,7 @@ from ._async.transaction import AsyncAtomic, AsyncAtomicSteps, AsyncTransaction
 from ._async.watch import AsyncWatch
 from ._async.webhooks import AsyncWebhooks
 from ._codecs import BYTES, JSON, TEXT, Codec
-from ._errors import HoldfastError, Outcome, SchemaViolation, UniqueConflict
+from ._errors import ExpectationError, HoldfastError, Outcome, RowFailure, SchemaViolation, UniqueConflict
 from ._generated.options import MessageOptions
 from ._generated.results import (
     Enqueued,
@@ -73,6 +73,7 @@ from ._options import (
     PageOptions,
     PatchOptions,
     PatchStepOptions,
+    PreparedMessage,
     QueryOptions,
     RateOptions,
     ReadOptions,
@@ -85,6 +86,7 @@ from ._options import (
     SetManyOptions,
     SetOptions,
     SetStepOptions,
+    Statement,
     SwapOptions,
     WebhookSettings,
     Where,
@@ -116,13 +118,14 @@ from ._results import (
     QueryPage,
     RangeDeletionError,
     RateLimitResult,
-    RowFailure,
     RowViolation,
     Schedule,
     SchemaInfo,
     StatementError,
+    StatementResult,
     StoredMessage,
     Swapped,
+    TransactResult,
     Usage,
     Webhook,
     Written,
@@ -205,6 +208,7 @@ __all__ = [
     "EnqueueOptions",
     "Enqueued",
     "Event",
+    "ExpectationError",
     "Expiry",
     "Feed",
     "FeedEvent",
@@ -248,6 +252,7 @@ __all__ = [
     "PatchStepOptions",
     "Patched",
     "PlacementDecision",
+    "PreparedMessage",
     "Query",
     "QueryOptions",
     "QueryPage",
@@ -278,10 +283,13 @@ __all__ = [
     "SetManyOptions",
     "SetOptions",
     "SetStepOptions",
+    "Statement",
     "StatementError",
+    "StatementResult",
     "StoredMessage",
     "SwapOptions",
     "Swapped",
+    "TransactResult",
     "Transaction",
     "UniqueConflict",
     "Usage",

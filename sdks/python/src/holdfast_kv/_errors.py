@@ -24,6 +24,16 @@ class SchemaViolation:
     message: str
 
 
+@dataclass(frozen=True)
+class RowFailure:
+    """Why a statement has not changed a row."""
+
+    key: str | None
+    code: str
+    detail: str
+    conflict: UniqueConflict | None
+
+
 class HoldfastError(Exception):
     """A failed operation.
 
@@ -67,6 +77,20 @@ class HoldfastError(Exception):
         return f"{self.code}: {self.detail}{suffix}"
 
 
+class ExpectationError(HoldfastError):
+    """A statement of `Client.transact` has missed its expectation, or failed for a row. Nothing was applied.
+
+    Attributes:
+        statement: Its position in the list, from 0.
+        count: The rows that it would have changed, or has found.
+        failures: The rows that have failed, if any.
+    """
+
+    statement: int
+    count: int
+    failures: list[RowFailure]
+
+
 def bad_request(detail: str) -> HoldfastError:
     return HoldfastError("HF_BAD_REQUEST", detail)
 
@@ -80,10 +104,17 @@ def parse_conflict(members: dict[str, Any]) -> UniqueConflict | None:
     return UniqueConflict(conflict["index"], conflict["keyspace"], conflict.get("key")) if conflict else None
 
 
+def parse_failures(changes: dict[str, Any]) -> list[RowFailure]:
+    return [
+        RowFailure(row.get("key"), row.get("code", "HF_INTERNAL"), row.get("detail", ""), parse_conflict(row))
+        for row in changes.get("failures", [])
+    ]
+
+
 def parse_problem(problem: dict[str, Any], retry_after_ms: int = 0) -> HoldfastError:
     """Converts a problem document (RFC 9457) of a gateway."""
     violation = problem.get("violation")
-    return HoldfastError(
+    error = (ExpectationError if "statement" in problem else HoldfastError)(
         problem["code"],
         problem.get("detail") or problem.get("title", ""),
         outcome=problem.get("outcome", "unknown"),
@@ -95,3 +126,7 @@ def parse_problem(problem: dict[str, Any], retry_after_ms: int = 0) -> HoldfastE
         request_id=problem.get("request_id"),
         retry_after_ms=retry_after_ms,
     )
+    if isinstance(error, ExpectationError):
+        error.statement, error.count = problem["statement"], problem.get("count", 0)
+        error.failures = parse_failures(problem.get("changes", {}))
+    return error

@@ -200,6 +200,32 @@ class NewMessage(Generic[T]):
         self.options = given(options, MessageOptions)
 
 
+class PreparedMessage:
+    """A message for `Client.transact`, from `Queue.message`."""
+
+    def __init__(self, members: dict[str, Any]) -> None:
+        self._members = members
+
+
+class Statement:
+    """A statement for `Client.transact`, in which `$1` stands for the first parameter.
+
+    `expect` is the number of rows that it must change, or for a `SELECT`, return. A pair has inclusive
+    bounds, such as `(1, None)` for at least one.
+    """
+
+    def __init__(
+        self,
+        text: str,
+        parameters: Sequence[Any] = (),
+        *,
+        expect: int | tuple[int, int | None] | None = None,
+    ) -> None:
+        self.text = text
+        self.parameters = parameters
+        self.expect = expect
+
+
 class EnqueueOptions(CommitOptions, MessageOptions, total=False):
     pass
 

@@ -6,7 +6,7 @@ from functools import cached_property
 from typing import Any, Generic, Literal, TypeVar
 
 from ._codecs import Codec, to_model
-from ._errors import HoldfastError, Outcome, UniqueConflict, parse_conflict
+from ._errors import HoldfastError, Outcome, RowFailure, parse_failures
 from ._generated import results as generated
 from ._options import Grant
 
@@ -172,16 +172,6 @@ class Event(Generic[T]):
         return None if self._item is None else self._item.content_type
 
 
-@dataclass(frozen=True)
-class RowFailure:
-    """Why a statement has not changed a row."""
-
-    key: str | None
-    code: str
-    detail: str
-    conflict: UniqueConflict | None
-
-
 @dataclass
 class Changes:
     """The numbers of rows of an `INSERT`, `UPDATE` or `DELETE` by their result, and those of `RETURNING`.
@@ -208,12 +198,25 @@ class Changes:
         self.failed += changes["failed"]
         self.atomic &= changes["atomic"]
         self.through = changes.get("through", self.through)
-        self.failures += [
-            RowFailure(
-                row.get("key"), row.get("code", "HF_INTERNAL"), row.get("detail", ""), parse_conflict(row)
-            )
-            for row in changes["failures"]
-        ]
+        self.failures += parse_failures(changes)
+
+
+@dataclass(frozen=True)
+class StatementResult:
+    """The rows of a `SELECT` or of `RETURNING` in `Client.transact`, and the number of changed rows."""
+
+    rows: list[dict[str, Any]]
+    changed: int
+    warnings: list[str]
+
+
+@dataclass(frozen=True)
+class TransactResult:
+    """One result for each statement. `replayed`: they are those of an earlier call with the same key."""
+
+    results: list[StatementResult]
+    revision: int
+    replayed: bool
 
 
 class StatementError(HoldfastError):

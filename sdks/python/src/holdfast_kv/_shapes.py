@@ -21,11 +21,12 @@ _CONFLICT: Shape = {"index": str, "keyspace": str}
 _FAILURE: Shape = {"conflict?": _CONFLICT}
 _CHANGES: Shape = {"changed": int, "failed": int, "atomic": bool, "failures": [_FAILURE], "through?": str}
 RESULT = REVISION | {"rows": [dict], "cursor?": str, "warnings?": [str], "changes?": _CHANGES}
+LIST_RESULT = REVISION | {"results": [{"rows": [dict], "warnings?": [str], "changes?": _CHANGES}]}
 _WRITE: Shape = {"op": str, "keyspace": str, "key_base64url": str}
 _EFFECTS: Shape = {"reads?": str, "scope": str, "writes": [_WRITE], "needs_all_writes?": bool}
 TRANSACTION_RESULT = RESULT | {"transaction": _EFFECTS}
 _VIOLATION: Shape = {"pointer": str, "rule": str, "message": str}
-PROBLEM = _FAILURE | {"code": str, "violation?": _VIOLATION}
+PROBLEM = _FAILURE | {"code": str, "violation?": _VIOLATION, "changes?": _CHANGES}
 OUTCOME: Shape = {"status": int, "revision?": int, "retry_after?": int, "problem?": PROBLEM}
 
 

@@ -18,10 +18,10 @@ import { Shell } from '../parts/shell.tsx';
 import { cliLine, type ShellLines } from '../parts/shell-lines.ts';
 import { sampleFields } from './fields.ts';
 import { history, remember } from './history.ts';
-import { changesData, changesRows, explained, locateError, readVerb } from './plan-step.ts';
+import { changesData, changesRows, explained, locateError, readVerb, splitTransaction } from './plan-step.ts';
 import { toCsv, toGrid, toJson } from './result-grid.ts';
 import { type Result, ResultPanel } from './result-panel.tsx';
-import { appendPage, fetchAllRows, fetchBatch, fetchPage } from './statements.ts';
+import { appendPage, fetchAllRows, fetchBatch, fetchList, fetchPage } from './statements.ts';
 
 const FIRST_STATEMENT = 'SELECT * FROM default LIMIT 20';
 
@@ -34,6 +34,7 @@ const EFFECTS: Readonly<Record<string, string>> = {
   INSERT: 'This writes the rows of the statement.',
   UPDATE: 'This changes every row that matches the condition, and cannot be undone.',
   DELETE: 'This deletes every row that matches the condition, and cannot be undone.',
+  BEGIN: 'This applies all statements as one transaction, and cannot be undone.',
   CREATE: 'This builds an index, which reads every row of the keyspace.',
   DROP: 'This drops the index. Queries can no longer use it, and a unique index no longer rejects duplicates.',
 };
@@ -106,9 +107,25 @@ async function continueChange(shown: Result, stopped: AbortSignal): Promise<void
   return finishChange(shown, stopped);
 }
 
+async function runTransaction(statement: string): Promise<void> {
+  const listed = splitTransaction(statement);
+  if (listed === undefined) throw new Error('A transaction begins with “BEGIN;” and ends with “COMMIT;”');
+  const startedMs = performance.now();
+  const pages = await fetchList(listed, once());
+  const ms = performance.now() - startedMs;
+  result.value = {
+    rows: [],
+    statement,
+    ms,
+    parts: pages.map((page, i) => ({ ...page, statement: listed[i], ms })),
+  };
+}
+
 function toShellLines(query: string): ShellLines {
+  const statements = splitTransaction(query)?.map((one) => ({ query: one }));
+  const [route, body] = statements === undefined ? ['query', { query }] : ['statements', { statements }];
   return {
-    curl: toCurl({ method: 'POST', path: 'v1/gateway/query', body: { query } }),
+    curl: toCurl({ method: 'POST', path: `v1/gateway/${route}`, body }),
     cli: cliLine('query', query),
   };
 }
@@ -139,8 +156,10 @@ export function QueryView() {
       const isUnknown = isChange && mayHaveApplied(error);
       const message = `${describeError(error)}${isUnknown ? '. Some rows may have been changed.' : ''}`;
       if (isChange) problem.value = message;
-      if (isChange || !aborted.aborted)
-        failure.value = { ...locateError(message, sent ?? statement, statement), of: statement };
+      // In a transaction, a position is that within one of its statements.
+      const located =
+        readVerb(statement) === 'BEGIN' ? { message } : locateError(message, sent ?? statement, statement);
+      if (isChange || !aborted.aborted) failure.value = { ...located, of: statement };
     }
     running.value = undefined;
     if (isChange) changes.value++;
@@ -171,6 +190,7 @@ export function QueryView() {
       if (aborted.aborted)
         throw new RequestError(0, { title: 'The statement was not sent', outcome: 'not_applied' });
       if (changesRows(text)) return beginChange(text, check, aborted);
+      if (readVerb(text) === 'BEGIN') return runTransaction(text);
       const startedMs = performance.now();
       // A request of a change is never aborted, because its outcome would be lost.
       const page = await fetchPage(text, changesData(text) ? {} : { signal: aborted });
@@ -211,7 +231,11 @@ export function QueryView() {
           <button type="button" class="primary" disabled={isBusy} onClick={() => void run(statement)}>
             Run
           </button>
-          <button type="button" disabled={isBusy} onClick={() => void run(explained(statement))}>
+          <button
+            type="button"
+            disabled={isBusy || readVerb(statement) === 'BEGIN'}
+            onClick={() => void run(explained(statement))}
+          >
             Plan
           </button>
           {(running.value === 'read' || (isBusy && shown?.isUnfinished === true)) && (
@@ -224,14 +248,15 @@ export function QueryView() {
           </span>
         </div>
         <Problem text={message} />
-        {shown !== undefined && (
+        {(shown?.parts ?? (shown === undefined ? [] : [shown])).map((part, i) => (
           <ResultPanel
-            result={shown}
+            key={i}
+            result={part}
             isBusy={isBusy}
-            onMore={() => void loadMore(shown)}
-            onExport={(format) => void save(shown, format)}
+            onMore={() => void loadMore(part)}
+            onExport={(format) => void save(part, format)}
           />
-        )}
+        ))}
         <Shell {...toShellLines(statement)} />
       </section>
       <History />

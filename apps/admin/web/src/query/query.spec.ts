@@ -1,5 +1,12 @@
 import { expect, it } from 'vitest';
-import { changesData, changesRows, explained, locateError, longestMs } from './plan-step.ts';
+import {
+  changesData,
+  changesRows,
+  explained,
+  locateError,
+  longestMs,
+  splitTransaction,
+} from './plan-step.ts';
 import { keyspacesIn, sqlName } from './sql-names.ts';
 
 it('recognizes statements that change rows', () => {
@@ -22,6 +29,13 @@ it('treats statements for indexes as changes, also after a comment that ends wit
   for (const statement of ['DROP INDEX a ON b', 'create index a ON b (c)', '-- x\rDELETE FROM a WHERE TRUE'])
     expect(changesData(statement)).toBe(true);
   expect(changesData('/* a */ SELECT 1 /* b */ delete')).toBe(false);
+});
+
+it('splits a transaction into its statements', () => {
+  const text = "begin; SELECT ';'; -- ;\nDELETE FROM a WHERE TRUE;\nCOMMIT;";
+  expect(splitTransaction(text)).toEqual(["SELECT ';'", 'DELETE FROM a WHERE TRUE']);
+  expect([text, 'BEGIN; SELECT 1; COMMIT'].map(changesData)).toEqual([true, false]);
+  expect(splitTransaction('BEGIN; DELETE FROM a WHERE TRUE;')).toBeUndefined();
 });
 
 it('finds the position of an error in the text of the editor', () => {

@@ -19,6 +19,8 @@ export interface Result extends ResultPage {
   readonly ms: number;
   /** A change has a further page: the one at `cursor`, or its first one. */
   readonly isUnfinished?: boolean;
+  /** Of a transaction: the result of each statement. */
+  readonly parts?: readonly Result[];
 }
 
 interface ResultPanelProps {

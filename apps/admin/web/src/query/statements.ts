@@ -50,6 +50,23 @@ export async function fetchPage(query: string, options: PageOptions = {}): Promi
   }
 }
 
+/** Runs statements as one transaction. @param identity the header with its idempotency key @throws RequestError */
+export async function fetchList(
+  queries: readonly string[],
+  identity: Readonly<Record<string, string>>,
+): Promise<readonly ResultPage[]> {
+  const response = await request('v1/gateway/statements', {
+    method: 'POST',
+    isRead: !queries.some(changesRows),
+    headers: { 'content-type': 'application/json', ...identity },
+    body: JSON.stringify({ statements: queries.map((query) => ({ query })) }),
+  });
+  return splitElements(splitMembers(await response.text())?.get('results') ?? '').map((text) => ({
+    ...(JSON.parse(text) as ResultPage),
+    rows: splitElements(splitMembers(text)?.get('rows') ?? ''),
+  }));
+}
+
 /** Runs a batch of a change. A later one is repeated when the cluster reports a transient error, so that the change is finished. */
 export async function fetchBatch(
   query: string,

@@ -77,6 +77,8 @@ describe('a caller without grants', () => {
   /** What these find decides which rights are needed. The tests of their routes cover them. */
   const checkedLater = [
     'openStatement',
+    'readListPages',
+    'transact',
     'findWrite',
     'findCall',
 

@@ -10,6 +10,7 @@ import {
   type CallerCredentials,
   CallerKeyspaces,
   getRecordReader,
+  ROLES,
   scopedKey,
   type TemporaryTokens,
   type UsageStore,
@@ -21,10 +22,15 @@ import {
   type Fence,
   findOperation,
   type Indexes,
+  type ListPagesRequest,
+  type ListRequest,
+  type ListResult,
   type OpResult,
   type OpSink,
   type Schemas,
+  type StatementPage,
   type StatementRunner,
+  type TransactionRequest,
   type Transport,
   type WatchHandle,
   type WatchSink,
@@ -53,6 +59,8 @@ export interface OrderedOperations extends Pick<Transport, 'submit' | 'cancel'> 
 
 /** A permitted watch. @param after a revision; 0: from now on */
 export type StartWatch = (after: number, sink: WatchSink) => WatchHandle;
+
+type WrapRunner = (statements: StatementRunner) => StatementRunner;
 
 type Calls = StoreClient['recordedCalls'];
 
@@ -156,6 +164,47 @@ export class CallerClient {
   /** For the pages of one statement. @param onAdministration called before the right to change the indexes of a keyspace is checked */
   openStatement(onAdministration: (keyspace: string) => void): StatementRunner {
     return bindStatements(this.#services.slowQueries, this.#request, onAdministration);
+  }
+
+  /** Statements of an interactive transaction. @param wrap sees each of their pages */
+  readListPages(request: ListPagesRequest, wrap: WrapRunner): Promise<readonly StatementPage[]> {
+    return this.#services.client.lists.pages(request, this.#openListed(wrap));
+  }
+
+  /**
+   * A list of statements as one transaction. Its results are repeated only to this principal, and only while it has the same grants.
+   *
+   * @param wrap sees each page of each attempt
+   * @param onCommit called before each commit that is permitted
+   */
+  transact(
+    request: ListRequest,
+    wrap: WrapRunner,
+    onCommit: (commit: TransactionRequest) => void,
+  ): Promise<ListResult> {
+    const { caller } = this;
+    for (const message of request.enqueue) caller.permitName('write', message);
+    // A failed expectation leaves a record, with which a caller that cannot write anything must not fill the disks.
+    const mayWrite = caller.principal.grants.some(
+      ({ role }) => ROLES.indexOf(role) >= ROLES.indexOf('write'),
+    );
+    return this.#services.client.lists.transact(
+      mayWrite ? request : { ...request, idempotencyKey: undefined },
+      {
+        statements: this.#openListed(wrap),
+        permit: (commit) => {
+          this.#permit(commit);
+          onCommit(commit.transaction);
+        },
+        principal: getRecordReader(caller),
+        rights: caller.principal.grants,
+      },
+    );
+  }
+
+  /** No statement inside a transaction changes indexes. */
+  #openListed(wrap: WrapRunner): StatementRunner {
+    return wrap({ page: (request) => this.openStatement(() => undefined).page(request) });
   }
 
   /**

@@ -92,9 +92,10 @@ export class OperationController {
       async (error: unknown) => {
         const call = hasCode(error, 'HF_NOT_FOUND') ? await client.findCall(key, deadlineMs) : undefined;
         if (call === undefined) throw error;
-        const { outcome, code, revision, expiresAtMs } = call;
+        const { outcome, code, revision, expiresAtMs, isTransaction } = call;
         return {
-          operation: 'call',
+          operation: isTransaction ? 'transaction' : 'call',
+          ...(isTransaction && { succeeded: outcome === 'applied' }),
           outcome,
           code,
           revision,

@@ -22,6 +22,7 @@ import { KEY_ROUTE } from '../keys/key-target.ts';
 import { ListingExecution } from '../listing/listing-execution.ts';
 import { prefersLines } from '../listing/prefers-lines.ts';
 import { acknowledge, enqueue } from '../queues/queue-writes.ts';
+import { executeList, LIST_BODY, listSchema } from '../statements/list-execution.ts';
 import {
   bodySchema,
   classifyOutcome,
@@ -65,6 +66,7 @@ const ROUTES = [
   declare('DELETE', KEY_ROUTE, forKey(deleteOperation)),
   declare('POST', '/v1/transactions', executeTransaction),
   declare('POST', '/v1/query', executeStatement),
+  declare('POST', '/v1/statements', executeStatements),
   declare('GET', '/v1/keyspaces/:keyspace/keys', executeListing),
   declare('POST', KEY_ROUTE, forKey(incrementOperation), ':increment'),
   declare('POST', QUEUE_ROUTE, forQueue('enqueue', enqueue), ':enqueue'),
@@ -115,6 +117,14 @@ async function executeStatement(request: PipelinedRequest, secret: CursorSecret)
   const page = await statement.fetchPage();
   const response = statement.formatResponse(page);
   request.sendResult(response.fields, response.body, classifyOutcome(page));
+}
+
+async function executeStatements(request: PipelinedRequest, secret: CursorSecret): Promise<void> {
+  const list = readJsonBody(request, listSchema, LIST_BODY);
+  // A whole transaction can wait for its conflicts, and has a problem document of its own.
+  if (list.transaction === undefined) return request.sendAlone();
+  const { fields, body, outcome } = await executeList(request, list, secret);
+  request.sendResult(fields, body, outcome);
 }
 
 async function executeListing(request: PipelinedRequest, secret: CursorSecret): Promise<void> {

@@ -126,7 +126,7 @@ export class StatementExecution {
 }
 
 /** The rows of a page as NDJSON. */
-export function formatLines({ rows }: StatementPage): string {
+export function formatLines({ rows }: Pick<StatementPage, 'rows'>): string {
   return rows.length === 0 ? '' : `${rows.map(oneLine).join('\n')}\n`;
 }
 

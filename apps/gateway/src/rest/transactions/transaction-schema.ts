@@ -73,7 +73,7 @@ const queueSchema = {
   keyspace: keyspaceSchema.default('default'),
   name: nameSchema.describe('The name of the queue.'),
 };
-const enqueueSchema = newMessageSchema.extend(queueSchema).meta({ title: 'EnqueueStep' });
+export const enqueueSchema = newMessageSchema.extend(queueSchema).meta({ title: 'EnqueueStep' });
 const acknowledgeSchema = z
   .strictObject({ ...queueSchema, receipt: receiptSchema })
   .meta({ title: 'AcknowledgeStep' });

@@ -26,6 +26,14 @@ export type Problem = {
         readonly keyspace: string;
         readonly key?: string | undefined;
     } | undefined;
+    /** A list of statements: the position of the one that has failed, from 0. */
+    readonly statement?: number | undefined;
+    /** With `statement`: the rows that it would have changed, or has found. */
+    readonly count?: number | undefined;
+    /** With `statement`, if a row has failed: the `changes` of its result. */
+    readonly changes?: {
+        [key: string]: unknown;
+    } | undefined;
     /** A value that violates a schema: the JSON pointer into the value, the keyword, and what it requires. */
     readonly violation?: {
         readonly pointer: string;
@@ -290,7 +298,7 @@ export type QueryResult = {
         readonly scope: string;
         /** The time and the types with which the statement was bound. Opaque. */
         readonly pinned?: string | undefined;
-        /** Each follows the pending steps of its key. A `put` or `delete` replaces one that it follows. */
+        /** Each replaces all pending steps of its key. */
         readonly writes: ReadonlyArray<Step>;
         /** The statement has not run: send it again without `partial`. */
         readonly needs_all_writes?: boolean | undefined;
@@ -318,6 +326,63 @@ export type QueryResult = {
             } | undefined;
         }>;
     } | undefined;
+};
+
+/** The result of one statement. It has `revision`, `cursor`, `plan` and `transaction` only in an interactive transaction. */
+export type ListedResult = {
+    readonly rows: ReadonlyArray<{
+        [key: string]: unknown;
+    }>;
+    /** Rows of this page. */
+    readonly count: number;
+    /** All pages show the keyspaces as they were at this revision; 0 if the statement reads none. After a change: the revision of its writes. */
+    readonly revision?: number | undefined;
+    /** For the next page or batch; absent on the last one, and after a row has failed. */
+    readonly cursor?: string | undefined;
+    readonly plan?: PlanStep | undefined;
+    /** For a request with `transaction`: what this page adds to the commit. */
+    readonly transaction?: {
+        /** For a check of the commit. Absent if no write could change the result. */
+        readonly reads?: string | undefined;
+        /** Equal for pages whose `reads` are about the same keys. */
+        readonly scope: string;
+        /** The time and the types with which the statement was bound. Opaque. */
+        readonly pinned?: string | undefined;
+        /** Each replaces all pending steps of its key. */
+        readonly writes: ReadonlyArray<Step>;
+        /** The statement has not run: send it again without `partial`. */
+        readonly needs_all_writes?: boolean | undefined;
+    } | undefined;
+    /** Probable mistakes in the statement that its rows have shown; absent if there are none. */
+    readonly warnings?: ReadonlyArray<string> | undefined;
+    /** For INSERT, UPDATE and DELETE: the outcome of the transaction of this request. */
+    readonly changes?: {
+        readonly changed: number;
+        /** Rows that have kept the transaction from committing, and have ended the statement. */
+        readonly failed: number;
+        /** The statement was one transaction, and has changed all of its rows or none. False: this was one of its batches. */
+        readonly atomic: boolean;
+        /** The greatest key of this batch, if it has committed rows. Batches proceed in key order. */
+        readonly through?: string | undefined;
+        readonly failures: ReadonlyArray<{
+            readonly key?: string | undefined;
+            readonly code?: string | undefined;
+            readonly detail?: string | undefined;
+            /** For `HF_NOT_UNIQUE`: the index, and the row that has the value if the caller can read it. */
+            readonly conflict?: {
+                readonly index: string;
+                readonly keyspace: string;
+                readonly key?: string | undefined;
+            } | undefined;
+        }>;
+    } | undefined;
+};
+
+export type ListResult = {
+    /** In the order of the statements. With `transaction`, it can end early: send the others again. */
+    readonly results: ReadonlyArray<ListedResult>;
+    /** Of the commit, or of the snapshot if there was nothing to commit. */
+    readonly revision: number;
 };
 
 /** The slow executions of one statement. Each page of a result is one execution. */
@@ -1288,6 +1353,62 @@ export type QueryQuery = {
     readonly revision?: number | undefined;
     /** Read the state at this time (RFC 3339, with a zone), by the clock of the cluster. Not together with `revision`. */
     readonly at?: string | undefined;
+};
+
+export type ExecuteStatementsBody = {
+    /** They run in order, and each sees the writes of those before it. */
+    readonly statements: ReadonlyArray<{
+        /** The statement. Values are not written into it: `$1`, `$2` … stand for the parameters. */
+        readonly query: string;
+        /** An array with the values of `$1`, `$2` …: any JSON. */
+        readonly parameters?: ReadonlyArray<unknown> | undefined;
+        /** How many rows the statement must change, or for a SELECT, return: a number, or inclusive bounds. Otherwise nothing is applied. */
+        readonly expect?: number | {
+            readonly min?: number | undefined;
+            readonly max?: number | undefined;
+        } | undefined;
+    }>;
+    /** Messages that are added if the list is applied. The id of message `i` is `<revision>-<i>`. */
+    readonly enqueue?: ReadonlyArray<{
+        /** Any JSON. The bodies for one queue have at most 256 KiB together. */
+        readonly body: unknown;
+        /** Until the first delivery. Default 0. From 0 to 31,622,400,000. */
+        readonly delay_ms?: number | undefined;
+        /** Higher ones are delivered first. Default 0. From 0 to 255. */
+        readonly priority?: number | undefined;
+        /** Messages of one group are delivered one at a time, in order. */
+        readonly group?: string | undefined;
+        /** The queue accepts one message with this id within `deduplication_ms`. */
+        readonly deduplication_id?: string | undefined;
+        /** Default: five minutes. From 1 to 31,622,400,000. */
+        readonly deduplication_ms?: number | undefined;
+        /** After so many deliveries, the message becomes a dead letter. Default 10. From 1 to 10,000. */
+        readonly max_attempts?: number | undefined;
+        /** The delay of the first retry, which doubles with each further one. Default 1,000. From 0 to 3,600,000. */
+        readonly backoff_ms?: number | undefined;
+        /** Default "default". */
+        readonly keyspace?: string | undefined;
+        /** The name of the queue. */
+        readonly name: string;
+    }> | undefined;
+    /**
+     * ListState
+     *
+     * Runs the statements as a part of an interactive transaction, as in `POST /v1/query`. Nothing is written, and each result is a first page.
+     */
+    readonly transaction?: {
+        /** The pending steps of the transaction, which the statement sees. Those of other keyspaces can be left out. */
+        readonly writes?: ReadonlyArray<unknown> | undefined;
+        /** `writes` has only the steps of the keys that are parameters, or elements of parameters. A statement that can see other keys responds with `needs_all_writes`. */
+        readonly partial?: boolean | undefined;
+        /** The statement returns no `evaluate` steps, and every change of a row that it has found is a conflict. */
+        readonly checked?: boolean | undefined;
+    } | undefined;
+};
+
+export type ExecuteStatementsQuery = {
+    /** Only with `transaction`: its snapshot. */
+    readonly revision?: number | undefined;
 };
 
 export type ListSlowQueriesResult = {

@@ -1,6 +1,13 @@
 import { asError, compareBytes, EMPTY_BYTES, equalBytes, keyText, type Revision } from '@holdfast/io';
-import type { StatementRunner, TransactionEffects } from '@holdfast/query';
-import { type CallOptions, execute, type RequestedCheck, type Transport } from '@holdfast/transport';
+import type { TransactionEffects } from '@holdfast/query';
+import {
+  type CallOptions,
+  execute,
+  type RequestedCheck,
+  type RequestedStep,
+  type TransactionOperation,
+  type Transport,
+} from '@holdfast/transport';
 import { badRequest, Consistency, HoldfastError, keyBehind, OpKind } from '@holdfast/wire';
 import { CoordinatedParts } from './coordination/coordinated-parts.ts';
 import { PendingWrites } from './pending-writes.ts';
@@ -59,6 +66,16 @@ export class Attempt {
   readonly changes: Promise<Error | undefined>[] = [];
   /** The number of calls with a result that the function still has to await. */
   unfinished = 0;
+  /** The commit only validates the reads, although the function has returned. */
+  isRolledBack = false;
+  /** In a gateway: checks the rights for the commit, and changes it to what must be sent. @throws HoldfastError */
+  permit: ((commit: TransactionOperation) => void) | undefined;
+  /** The record of an idempotency key. It is committed also after a rollback, and needs no rights. */
+  record: { readonly check: RequestedCheck; readonly step: RequestedStep } | undefined;
+  /** The revision of the commit, if it has written anything. */
+  committedAt: Revision | undefined;
+  /** The number of calls of {@link inOrder}. */
+  calls = 0;
   readonly #writes = new PendingWrites();
   #lastCall: Promise<unknown> = Promise.resolve();
   readonly #operationMs: number;
@@ -98,6 +115,7 @@ export class Attempt {
    * it before its first `await`, so the methods take effect in the order of their calls.
    */
   inOrder<R>(work: (writes: PendingWrites) => Promise<R> | R): Promise<R> {
+    this.calls++;
     const result = this.#lastCall.then(() => work(this.#writes));
     this.#lastCall = result.catch(() => undefined);
     return result;
@@ -157,10 +175,10 @@ export class Attempt {
     return pinned !== undefined && pinned.keyspace === keyspace && equalBytes(pinned.key, key);
   }
 
-  /** Runs a statement, which determines the snapshot if it is the first one to read rows. They run one at a time. */
-  async readAtSnapshot(
-    read: (revision: Revision | undefined) => ReturnType<StatementRunner['page']>,
-  ): ReturnType<StatementRunner['page']> {
+  /** Runs statements, which determine the snapshot if they are the first to read rows. Such calls run one at a time. */
+  async readAtSnapshot<R extends { readonly revision: Revision }>(
+    read: (revision: Revision | undefined) => Promise<R>,
+  ): Promise<R> {
     if (this.revision !== undefined) return this.revision.then(read).catch(this.abort);
     const page = Promise.resolve(undefined).then(read).catch(this.abort);
     this.#pinning = page

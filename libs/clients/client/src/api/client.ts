@@ -2,7 +2,7 @@
 import type { Indexes, Cluster, Keyspaces, Schemas } from '@holdfast/control';
 import type { Coordination, RateLimitRequest, RateLimitResult } from '@holdfast/coordination';
 import { EMPTY_BYTES, type KeyspaceId, type Random } from '@holdfast/io';
-import { type StatementRunner, findOperation } from '@holdfast/query';
+import { findOperation, type ListRunner, type StatementRunner } from '@holdfast/query';
 import {
   type AbortSignalLike,
   asIs,
@@ -32,7 +32,15 @@ import type { QueryOptions } from './options.ts';
 import type { Statement } from './query/sql-template.ts';
 import { isRefusal } from '../base/error-classification.ts';
 import { FlowControlledTransport } from '../base/flow/flow-controlled-transport.ts';
-import { controlRequest, controlStatements, controlTransaction } from './controlled-calls.ts';
+import {
+  type ExpectedStatement,
+  toListRequest,
+  toTransactResult,
+  type TransactOptions,
+  type TransactResult,
+} from './query/transact.ts';
+import type { PageRunner } from './query/transaction-statements.ts';
+import { controlLists, controlRequest, controlStatements, controlTransaction } from './controlled-calls.ts';
 import { checkedValues } from '../base/refusal.ts';
 import { Batch } from './batch.ts';
 import { type Codec, json } from './codec.ts';
@@ -44,7 +52,7 @@ import { Queue } from './coordination/queue.ts';
 import { type Activity, Session } from './coordination/session.ts';
 import { ContentTypes } from './content-type.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
-import { InteractiveTransactions, type Transaction } from './interaction.ts';
+import { InteractiveTransactions, Transaction } from './interaction.ts';
 import { KeyOperationMapper } from './key-operation-mapper.ts';
 import { Keyspace } from './keyspace.ts';
 
@@ -59,6 +67,7 @@ export interface ClientParts {
   readonly indexes: Indexes;
   readonly schemas: Schemas;
   readonly statements: StatementRunner;
+  readonly lists: ListRunner;
   readonly coordination: Coordination;
   /** The client acts for other callers, and has no flow control. */
   readonly isProxy?: boolean | undefined;
@@ -81,6 +90,8 @@ export class Client {
 
   readonly #transport: Transport;
   readonly #interactions: InteractiveTransactions;
+  readonly #lists: Omit<ListRunner, 'isRemote'>;
+  readonly #pages: PageRunner;
   readonly #session: Session;
   readonly #contentTypes = new ContentTypes();
   /** The members of the cluster, and changes to them. */
@@ -102,7 +113,9 @@ export class Client {
     const statements = controlStatements(transport, parts.statements);
     this.#transport = transport;
     this.#session = new Session(coordination, transport.clock, random);
-    this.#interactions = new InteractiveTransactions(transport, random, statements);
+    this.#interactions = new InteractiveTransactions(transport, random);
+    this.#lists = controlLists(transport, parts.lists, random);
+    this.#pages = { page: (request) => statements.page(request), pages: (list) => this.#lists.pages(list) };
     this.cluster = parts.cluster;
     this.keyspaces = parts.keyspaces;
     this.indexes = parts.indexes;
@@ -114,6 +127,11 @@ export class Client {
   /** For test clusters: what this client keeps alive or waits for. @internal */
   get activities(): ReadonlySet<Activity> {
     return this.#session.activities;
+  }
+
+  /** For the CLI, which keeps rows as text. @internal */
+  get listRunner(): Pick<ListRunner, 'transact'> {
+    return this.#lists;
   }
 
   /** Number of operations in progress, including the calls that wait to be sent. */
@@ -175,6 +193,28 @@ export class Client {
   }
 
   /**
+   * Runs up to 100 statements in order, as one strictly serializable transaction and with one request. Conflicts are retried until the
+   * deadline. All rows of the results can have 256 KiB, or 4 MiB if the list only reads.
+   *
+   * ```ts
+   * const { results } = await db.transact([
+   *   { statement: sql`UPDATE stock SET left = left - 1 WHERE _key = ${item} AND left > 0`, expect: 1 },
+   *   sql`INSERT INTO orders (_key, item) VALUES (${id}, ${item})`,
+   * ]);
+   * ```
+   *
+   * @throws ExpectationError if a statement has another number of rows than it expects, or fails for a row; nothing is applied
+   */
+  async transact<T = Record<string, unknown>>(
+    statements: readonly (string | Statement | ExpectedStatement)[],
+    options: TransactOptions = {},
+  ): Promise<TransactResult<T>> {
+    const request = toListRequest(statements, options);
+    const { bigint = false } = options;
+    return toTransactResult(request, await this.#lists.transact(request), bigint);
+  }
+
+  /**
    * Runs a function whose reads and writes are one strictly serializable transaction.
    *
    * **The function may run several times**: again whenever something that it has read was changed before its writes
@@ -204,7 +244,13 @@ export class Client {
     perform: (transaction: Transaction) => Promise<R> | R,
     options: CallOptions = {},
   ): Promise<R> {
-    return controlTransaction(this.#transport, options, (left) => this.#interactions.run(perform, left));
+    return controlTransaction(this.#transport, options, (left) =>
+      this.#interactions.run(
+        this.#pages,
+        (attempt, statements) => perform(new Transaction(attempt, statements)),
+        left,
+      ),
+    );
   }
 
   /** Grants a lease that renews itself until it is revoked or lost. @param options `ttlMs` is 500 to a day */

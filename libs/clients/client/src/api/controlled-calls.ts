@@ -1,7 +1,12 @@
 /** The flow control of the calls that are no single operations (ADR 0172). A client that acts for others makes them at once. */
+import type { Random } from '@holdfast/io';
 import {
   classifyStatement,
+  generateStatementKey,
   isUpdateOrDelete,
+  isWritingList,
+  type ListedStatement,
+  type ListRunner,
   type Repetition,
   type StatementPage,
   type StatementRequest,
@@ -13,6 +18,7 @@ import { finalError, isRefusal } from '../base/error-classification.ts';
 import { findFlow } from '../base/flow/flow-controlled-transport.ts';
 import { Claim } from '../base/flow/lane.ts';
 import { FLOW_DEADLINE_SHARE, FLOW_REQUEST_BYTES } from '../base/limits.ts';
+import { chooseScope } from '../base/retry/idempotent-writes.ts';
 import { passedByAllRanges } from '../base/retry/write-windows.ts';
 
 interface ControlledRequest<Options, Result> {
@@ -108,7 +114,31 @@ function controlWrite(
   });
 }
 
-function countBytes({ text, parameters }: StatementRequest): number {
+/** Sends each list of statements when the window has room for it. All attempts have the same idempotency key. */
+export function controlLists(
+  transport: Transport,
+  lists: ListRunner,
+  random: Random,
+): Omit<ListRunner, 'isRemote'> {
+  const control = <Request extends CallOptions & { readonly statements: readonly ListedStatement[] }, Result>(
+    request: Request,
+    send: (left: Request) => Promise<Result>,
+  ): Promise<Result> => {
+    const bytes = request.statements.reduce((sum, statement) => sum + countBytes(statement), 0);
+    return controlRequest(transport, request, { bytes, send, isRepeatable: isRefusal });
+  };
+  return {
+    pages: (request) => control(request, (left) => lists.pages(left)),
+    transact(request) {
+      const needsKey = lists.isRemote && request.idempotencyKey === undefined && isWritingList(request);
+      const idempotencyScope = chooseScope(request.deadlineMs ?? transport.deadlineMs);
+      const named = needsKey ? { ...request, ...generateStatementKey(random), idempotencyScope } : request;
+      return control(named, (left) => lists.transact(left));
+    },
+  };
+}
+
+function countBytes({ text, parameters }: ListedStatement): number {
   return parameters.reduce((sum, { length }) => sum + length, text.length);
 }
 

@@ -7,6 +7,7 @@ import { RestCluster } from '../http/rest-cluster.ts';
 import { RestCoordination } from '../http/rest-coordination.ts';
 import { RestIndexes } from '../http/rest-indexes.ts';
 import { RestKeyspaces } from '../http/rest-keyspaces.ts';
+import { RestLists } from '../http/rest-lists.ts';
 import { RestSchemas } from '../http/rest-schemas.ts';
 import { RestStatements } from '../http/rest-statements.ts';
 import { RestTransport } from '../http/rest-transport.ts';
@@ -38,6 +39,7 @@ export class GatewayClient extends Client {
       indexes: checked<Indexes>(new RestIndexes(adminRoutes), INDEXES),
       schemas: checked<Schemas>(new RestSchemas(adminRoutes), SCHEMAS),
       statements: new RestStatements(rest, random),
+      lists: new RestLists(rest.routes),
       coordination: new RestCoordination(coordinationRoutes),
     });
     this.access = checked(new Access(adminRoutes), ACCESS);

@@ -6,16 +6,15 @@ import {
   type Random,
   type Revision,
 } from '@holdfast/io';
-import type { StatementRunner } from '@holdfast/query';
 import {
   type CallOptions,
   createRetryMutex,
   type Delivery,
   execute,
   type Fence,
-  type Operation,
   type OpResult,
   type RequestedCheck,
+  type TransactionOperation,
   type Transport,
 } from '@holdfast/transport';
 import { badRequest, Condition, HoldfastError, OpKind, SEEN_ROWS_MAX, SeenRowsBuilder } from '@holdfast/wire';
@@ -31,7 +30,7 @@ import type { QueryOptions } from './options.ts';
 import { type Query, queryOver, toStatement } from './query/query.ts';
 import type { Statement } from './query/sql-template.ts';
 import { StatementError } from './query/statement-error.ts';
-import { TransactionStatements } from './query/transaction-statements.ts';
+import { type PageRunner, TransactionStatements } from './query/transaction-statements.ts';
 import { FIRST_KEY, TransactionKeys } from './transaction-keys.ts';
 
 /**
@@ -95,7 +94,8 @@ export class Transaction {
    * Runs a statement as a part of this transaction; see {@link Client.query}. It uses indexes, and sees the earlier writes of the
    * transaction. Its own are sent at the end. The commit fails if a row that it names by key would give it another answer, or
    * for any other statement, if others have added, changed or removed a row that matches its condition in the intervals that it has read.
-   * The revision of an own write is 0, and so is that of a statement that writes.
+   * The revision of an own write is 0, and so is that of a statement that writes. Statements that are started together, as in
+   * `Promise.all`, share a request.
    *
    * The result fails with `HF_QUERY_TOO_LARGE` when it reads more than TRANSACTION_READS_MAX rows and entries, or changes more than
    * 500 rows. Every error but a `StatementError` also fails the transaction. If the function ends without awaiting a statement that
@@ -134,22 +134,23 @@ interface Conflict {
   readonly current?: { readonly attempt: Attempt; readonly revision: Revision } | undefined;
 }
 
+/** Runs the function of a transaction in one attempt. */
+type Perform<R> = (attempt: Attempt, statements: TransactionStatements) => Promise<R> | R;
+
 /** The interactive transactions of one client. */
 export class InteractiveTransactions {
   readonly #transport: Transport;
   readonly #random: Random;
-  readonly #statements: StatementRunner;
   readonly #retryMutex: KeyedMutex;
 
-  constructor(transport: Transport, random: Random, statements: StatementRunner) {
-    this.#statements = statements;
+  constructor(transport: Transport, random: Random) {
     this.#transport = transport;
     this.#random = random;
     this.#retryMutex = createRetryMutex(transport.clock);
   }
 
   /** Runs `perform` until what it has read is still current when its writes are applied. See {@link Client.transaction}. */
-  async run<R>(perform: (transaction: Transaction) => Promise<R> | R, options: CallOptions): Promise<R> {
+  async run<R>(runner: PageRunner, perform: Perform<R>, options: CallOptions): Promise<R> {
     const transport = this.#transport;
     const { clock } = transport;
     const { base, attemptsMax, cap } = TRANSACTION_RETRY_MS;
@@ -161,7 +162,7 @@ export class InteractiveTransactions {
     for (let attempts = 1; ; attempts++) {
       const beganMs = clock.monotonicMs();
       const attempt = new Attempt(transport, endsAtMs, options, isChecked);
-      const statements = new TransactionStatements(attempt, this.#statements);
+      const statements = new TransactionStatements(attempt, runner);
       const current = conflict?.current;
       if (current !== undefined) attempt.revision = Promise.resolve(current.revision);
       let thrown: unknown;
@@ -169,7 +170,7 @@ export class InteractiveTransactions {
         const ending = await runFunction(perform, attempt, statements);
         if (transport.topology === undefined) await statements.readIntervals();
         // An exception is a conclusion from the reads, like a result. It is passed on only if they were current.
-        conflict = await commit(attempt, current?.attempt, 'result' in ending);
+        conflict = await commit(attempt, current?.attempt, 'result' in ending && !attempt.isRolledBack);
         if (conflict === undefined) {
           if ('result' in ending) return ending.result;
           ({ thrown } = ending);
@@ -221,13 +222,13 @@ export class InteractiveTransactions {
  * @throws when the attempt cannot be validated: a read has failed or was too large, or the function was misused
  */
 async function runFunction<R>(
-  perform: (transaction: Transaction) => Promise<R> | R,
+  perform: Perform<R>,
   attempt: Attempt,
   statements: TransactionStatements,
 ): Promise<{ readonly result: R } | { readonly thrown: unknown }> {
   let result: R;
   try {
-    result = await perform(new Transaction(attempt, statements));
+    result = await perform(attempt, statements);
   } catch (thrown) {
     if (attempt.failure !== undefined) throw attempt.failure;
     return { thrown };
@@ -287,11 +288,11 @@ async function commit(
   checked: Attempt | undefined,
   hasEffects: boolean,
 ): Promise<Conflict | undefined> {
-  const { reads, intervals, statementReads, transport, signal } = attempt;
+  const { reads, intervals, statementReads, transport, signal, record } = attempt;
   const success = hasEffects ? await attempt.inOrder((writes) => writes.list()) : [];
   const coordinated = hasEffects ? attempt.coordinated : new CoordinatedParts();
   const { target } = coordinated;
-  const isReadOnly = success.length === 0 && target === undefined;
+  const isReadOnly = success.length === 0 && target === undefined && record === undefined;
   if (isReadOnly && checked !== undefined && attempt.readsWithin(checked)) return undefined;
   const checks = [
     ...Array.from(reads.values(), toCheck),
@@ -306,22 +307,25 @@ async function commit(
     checks.every((check) => attempt.isPinnedBy(check))
   )
     return undefined;
-  const first = checks[0] ?? success[0] ?? target;
-  const operation: Operation = {
+  const first = checks[0] ?? success[0] ?? target ?? record?.check;
+  const requested: TransactionOperation = {
     kind: OpKind.transaction,
     keyspace: first.keyspace ?? '',
     key: first.key,
     transaction: { checks, success, failure: [], ...coordinated.steps },
     deadlineMs: attempt.deadlineMs,
   };
+  attempt.permit?.(requested);
+  const operation = record === undefined ? requested : addRecord(requested, record);
   const toConflict = (result: OpResult): Conflict | undefined => {
     if (result.succeeded) {
       coordinated.committed();
+      if (!isReadOnly) attempt.committedAt = result.revision;
       return undefined;
     }
     const { revision } = result;
     if (isReadOnly && revision > 0) return { current: { attempt, revision } };
-    const failed = checks[result.transaction().failedCheck ?? 0];
+    const failed = [...(record ? [record.check] : []), ...checks][result.transaction().failedCheck ?? 0];
     const statement = statementReads.find((read) => read.checks.includes(failed));
     return { key: statement?.name ?? readName(failed.keyspace, failed.key) };
   };
@@ -330,6 +334,24 @@ async function commit(
     // Checks have no effect, whatever has become of them.
     throw new HoldfastError(cause.code, { detail: cause.detail, outcome: 'not_applied', cause });
   });
+}
+
+/** Its check comes first, so that a repetition fails for that one. */
+function addRecord(
+  operation: TransactionOperation,
+  { check, step }: NonNullable<Attempt['record']>,
+): TransactionOperation {
+  const { transaction } = operation;
+  return {
+    ...operation,
+    keyspace: check.keyspace ?? '',
+    key: check.key,
+    transaction: {
+      ...transaction,
+      checks: [check, ...transaction.checks],
+      success: [...transaction.success, step],
+    },
+  };
 }
 
 function toCheck({ keyspace, key, revision = 0 }: Read): RequestedCheck {

@@ -53,6 +53,11 @@ function finalOutcome(op: Tried, { code, outcome }: HoldfastError): Outcome {
   return op.idempotent && VERDICTS.has(code) ? 'not_applied' : 'unknown';
 }
 
+/** Whether the cluster stores this refusal under the idempotency key, so that it holds for every copy of the request. */
+export function isVerdict({ code }: HoldfastError): boolean {
+  return VERDICTS.has(code);
+}
+
 /** The error of calls after `close`. */
 export function closedError(): HoldfastError {
   return new HoldfastError('HF_CANCELLED', { outcome: 'not_applied', detail: 'the client is closed' });

@@ -3,6 +3,7 @@
  *
  * @module @holdfast/client/direct
  */
+import { LEASES_KEYSPACE } from '@holdfast/catalog';
 import {
   CachedGlobalIndexes,
   ClusterAdmin,
@@ -41,6 +42,7 @@ import type {
   OpSink,
   Transport,
 } from '@holdfast/transport';
+import { hasCode, type OperationRecord, OpKind } from '@holdfast/wire';
 import {
   DIRECT_CLIENT,
   DIRECT_CLUSTER,
@@ -54,9 +56,11 @@ import {
 import { checkCall, checked, checkMethods } from '../api/arguments/signature.ts';
 import { json } from '../api/codec.ts';
 import { ContentTypes } from '../api/content-type.ts';
+import { idempotencyKeyBytes } from '../api/idempotency-key.ts';
 import { PerKeySequencer } from '../api/per-key-sequencer.ts';
 import { KeyOperationMapper } from '../api/key-operation-mapper.ts';
 import { Keyspace } from '../api/keyspace.ts';
+import { ListTransactions } from '../api/query/list-transactions.ts';
 import { Client } from '../api/client.ts';
 import type { ClientOptions } from '../base/client-options.ts';
 import { createPipeline } from './pipeline.ts';
@@ -84,6 +88,7 @@ export class DirectClient extends Client {
   readonly #coordinator: Coordinator;
   readonly #keyspaceAdmin: KeyspaceAdmin;
   readonly #recordedCalls: RecordedCalls;
+  readonly #lists: ListTransactions;
   readonly #isProxy: boolean;
 
   constructor(options: ClientOptions) {
@@ -95,6 +100,20 @@ export class DirectClient extends Client {
       findRetypedFeed: (...request) => coordinator.findRetypedFeed(...request),
     });
     const recordedCalls = new RecordedCalls(transport, options.kernels ?? pureKernels);
+    const statements = new IndexStatements(
+      new QueryCoordinator(transport, clock, {
+        indexes: new CachedGlobalIndexes(transport),
+        schemas,
+        random,
+      }),
+      indexAdmin,
+      recordedCalls,
+      transport,
+    );
+    let recordKeyspace: string | undefined;
+    const lists = new ListTransactions(transport, random, statements, async (call) =>
+      recordedCalls.openRow(call, (recordKeyspace ??= await keyspaceAdmin.openLeases(call))),
+    );
     super({
       transport,
       random,
@@ -102,16 +121,8 @@ export class DirectClient extends Client {
       keyspaces: checked<DirectKeyspaces>(keyspaceAdmin, DIRECT_KEYSPACES),
       indexes: checked<DirectIndexes>(indexAdmin, DIRECT_INDEXES),
       schemas: checked<DirectSchemas>(schemaAdmin, DIRECT_SCHEMAS),
-      statements: new IndexStatements(
-        new QueryCoordinator(transport, clock, {
-          indexes: new CachedGlobalIndexes(transport),
-          schemas,
-          random,
-        }),
-        indexAdmin,
-        recordedCalls,
-        transport,
-      ),
+      statements,
+      lists,
       coordination: coordinator,
       isProxy: options.proxy,
     });
@@ -123,6 +134,7 @@ export class DirectClient extends Client {
     this.#coordinator = coordinator;
     this.#keyspaceAdmin = keyspaceAdmin;
     this.#recordedCalls = recordedCalls;
+    this.#lists = lists;
     this.#isProxy = options.proxy === true;
   }
 
@@ -171,6 +183,11 @@ export class DirectClient extends Client {
     return this.#recordedCalls;
   }
 
+  /** For gateways, which run lists of statements for their callers. @internal */
+  get lists(): ListTransactions {
+    return this.#lists;
+  }
+
   /** For the process that ends expired leases, which is the leader of `meta`. Close the result before this client. @internal */
   reapLeases(failed?: (error: Error) => void): LeaseReaper {
     return startLeaseReaper(this.#transport, failed);
@@ -209,6 +226,28 @@ export class DirectClient extends Client {
   /** The parts of a keyspace by range, in order; undefined while they are unknown. */
   parts(keyspace: string | KeyspaceId): readonly KeyInterval[] | undefined {
     return this.#transport.parts(keyspace, EMPTY_BYTES, EMPTY_BYTES);
+  }
+
+  override async operation(...given: Parameters<Client['operation']>): Promise<OperationRecord | undefined> {
+    const record = await super.operation(...given);
+    if (record !== undefined) return record;
+    const [name, options = {}] = given;
+    const key = idempotencyKeyBytes(name) ?? EMPTY_BYTES;
+    const call = await this.#recordedCalls.find(key, options, LEASES_KEYSPACE).catch((error: unknown) => {
+      if (!hasCode(error, 'HF_KEYSPACE_NOT_FOUND')) throw error;
+      return undefined;
+    });
+    if (call?.isTransaction !== true) return undefined;
+    const { code: refusal, outcome, revision, expiresAtMs } = call;
+    const unused = { counter: 0, existed: false, keys: [], payload: EMPTY_BYTES };
+    return {
+      kind: OpKind.transaction,
+      refusal,
+      succeeded: outcome === 'applied',
+      revision,
+      expiresAtMs,
+      ...unused,
+    };
   }
 
   /** Like {@link Client.execute}, for operations of all kinds. */

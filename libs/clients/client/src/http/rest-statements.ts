@@ -123,12 +123,12 @@ interface EffectsJson {
   readonly needs_all_writes?: true;
 }
 
-type EndJson = Partial<Omit<StatementPage, 'transaction'>> & { readonly transaction?: EffectsJson };
+export type EndJson = Partial<Omit<StatementPage, 'transaction'>> & { readonly transaction?: EffectsJson };
 
 /** A check needs a key, which the gateway does not get. */
 const ANY_KEY = Uint8Array.of(0);
 
-function toStateJson({
+export function toStateJson({
   writes,
   interval,
   readCommitted,
@@ -148,7 +148,7 @@ function toStateJson({
   };
 }
 
-function toEffects({
+export function toEffects({
   reads: sealed,
   scope,
   pinned,

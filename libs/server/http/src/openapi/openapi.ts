@@ -94,6 +94,19 @@ const PROBLEM: Json = {
       required: ['index', 'keyspace'],
       properties: { index: { type: 'string' }, keyspace: { type: 'string' }, key: { type: 'string' } },
     },
+    statement: {
+      type: 'integer',
+      description: 'A list of statements: the position of the one that has failed, from 0.',
+    },
+    count: {
+      type: 'integer',
+      description: 'With `statement`: the rows that it would have changed, or has found.',
+    },
+    changes: {
+      type: 'object',
+      additionalProperties: true,
+      description: 'With `statement`, if a row has failed: the `changes` of its result.',
+    },
     violation: {
       type: 'object',
       description:

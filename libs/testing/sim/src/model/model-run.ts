@@ -75,6 +75,7 @@ export function runModelSeed(seed: number, options: RunOptions = {}): Promise<Ru
     hasCoordination,
     hasFeeds,
     hasSchemas,
+    hasLists: hasSchemas,
     hasGlobalIndexes: seed % 3 === 0,
     hasLostNode: () =>
       cluster.servers.some(
@@ -128,7 +129,7 @@ export function runModelSeed(seed: number, options: RunOptions = {}): Promise<Ru
     parts: [
       ...(hasCoordination ? ['coordination'] : []),
       ...(hasFeeds ? ['feeds'] : []),
-      ...(hasSchemas ? ['schemas'] : []),
+      ...(hasSchemas ? ['schemas', 'lists'] : []),
     ],
   };
   return simulate(seed, simulation, options);

@@ -34,6 +34,7 @@ import { enumerateOptions } from './every-option.ts';
 import { drawFocus, Generator, OPERATION_NAMES, WEIGHTS } from './generator.ts';
 import type { Change, ChangeLog } from './history.ts';
 import { Knowledge } from './knowledge.ts';
+import { LISTED_KEYSPACE, ListModel } from './lists/list-model.ts';
 import { type EventName, EVENTS, isUnknown, pairName, Recorder } from './recorder.ts';
 import type { OperationName, Request } from './request.ts';
 import { KEYSPACE_NAMES, KEYSPACES, type RowKey } from './schema.ts';
@@ -63,6 +64,8 @@ export interface ModelTestOptions {
   readonly hasFeeds?: boolean | undefined;
   /** Further sessions write to a keyspace whose schema changes. Default: true. */
   readonly hasSchemas?: boolean | undefined;
+  /** Whether sessions send lists of statements. Default: yes. */
+  readonly hasLists?: boolean | undefined;
   /** Most indexes are global, so most writes are transactions. Default: true. */
   readonly hasGlobalIndexes?: boolean | undefined;
   /** Whether a node is lost for good. The final read of the leaderless keys is then left out, because it needs every replica. */
@@ -80,6 +83,7 @@ export const EXPECTED_PAIRS: readonly string[] = [
   'idempotent reuse',
   'backup and restore',
   'write with a schema',
+  'list of statements',
 ].flatMap((operation) => EVENTS.map((event) => pairName(operation, event)));
 
 /** Longer than any run, so that the whole change log can be read at the end. */
@@ -96,6 +100,8 @@ const FIRST_SPLITS = [
 const RANGE_OPERATORS = 4;
 const LEADERLESS_SESSIONS = 5;
 const FEED_SESSIONS = 3;
+const LIST_SESSIONS = 2;
+const LIST_RESHAPE_MS = 1000;
 const SCHEMA_SESSIONS = 3;
 const SCHEMA_CHANGE_MS = 500;
 const INDEX_CHANGE_MS = 500;
@@ -136,6 +142,7 @@ export class ModelTest implements Workload {
   readonly #coordination: CoordinationModel | undefined;
   readonly #feeds: FeedModel | undefined;
   readonly #schemas: SchemaModel | undefined;
+  readonly #lists: ListModel | undefined;
   #firstRevision = 0;
 
   constructor(options: ModelTestOptions) {
@@ -147,6 +154,7 @@ export class ModelTest implements Workload {
     this.#feeds =
       options.hasCoordination === false || options.hasFeeds === false ? undefined : new FeedModel();
     this.#schemas = options.hasSchemas === false ? undefined : new SchemaModel();
+    this.#lists = options.hasLists === false ? undefined : new ListModel();
     this.#context = { clock, recorder: this.recorder, knowledge: new Knowledge(), deadlineMs, http };
     this.#operator = new Session(-1, clients[0], { ...this.#context, deadlineMs: SETTLE_MS_MAX / 4 });
     this.#addWorkers();
@@ -187,6 +195,13 @@ export class ModelTest implements Workload {
       await this.#until(`${TYPED_KEYSPACE} is created`, () =>
         succeeds(client.keyspaces.create(TYPED_KEYSPACE, {}, call)),
       );
+    const lists = this.#lists;
+    if (lists !== undefined) {
+      await this.#until(`${LISTED_KEYSPACE} is created`, () =>
+        succeeds(client.keyspaces.create(LISTED_KEYSPACE, {}, call)),
+      );
+      await this.#until(`${LISTED_KEYSPACE} is filled`, () => succeeds(lists.fill(session)));
+    }
     // Otherwise all keyspaces would begin in one range.
     for (const [keyspace, key] of FIRST_SPLITS) {
       await this.#until(`${keyspace} is split`, () =>
@@ -274,6 +289,12 @@ export class ModelTest implements Workload {
         (session) => (own) => coordination.compete(session, own),
       );
     }
+    const lists = this.#lists;
+    if (lists !== undefined) {
+      for (let i = 0; i < LIST_SESSIONS; i++)
+        this.#addWorker(client(i), thinkMs, (session) => (own) => lists.transfer(session, own));
+      this.#addWorker(backups.client, LIST_RESHAPE_MS, (session) => (own) => lists.reshape(session, own));
+    }
     const schemas = this.#schemas;
     if (schemas !== undefined) {
       for (let i = 0; i < SCHEMA_SESSIONS; i++)
@@ -359,6 +380,9 @@ export class ModelTest implements Workload {
     for (const client of this.#options.hasLostNode?.() === true ? [] : this.#leaderless)
       await this.#until('the leaderless keys are read', () => client.readAll());
     await this.#checkCoordination();
+    const lists = this.#lists;
+    if (lists !== undefined)
+      await this.#until(`${LISTED_KEYSPACE} is read`, () => lists.check(this.#operator));
     const schemas = this.#schemas;
     if (schemas !== undefined)
       await this.#until(`${TYPED_KEYSPACE} is read`, () => schemas.check(this.#operator));

@@ -12,9 +12,19 @@ from .._codecs import Codec, to_codec
 from .._errors import HoldfastError, bad_request
 from .._generated import responses
 from .._generated.results import OperationRecord
-from .._options import CallOptions, CommitOptions, LockOptions, QueryOptions, RateOptions, given, split
+from .._options import (
+    CallOptions,
+    CommitOptions,
+    LockOptions,
+    PreparedMessage,
+    QueryOptions,
+    RateOptions,
+    Statement,
+    given,
+    split,
+)
 from .._protocol import Request, present, resource_path, segment
-from .._results import Changes, RateLimitResult, from_json
+from .._results import Changes, RateLimitResult, TransactResult, from_json
 from .access import AsyncAccess
 from .admin import AsyncIndexes, AsyncKeyspaces
 from .batch import AsyncBatch
@@ -22,6 +32,7 @@ from .cluster import AsyncCluster
 from .election import AsyncElection
 from .keyspace import AsyncKeyspace
 from .lease import AsyncLease, grant
+from .lists import transact
 from .lock import AsyncLock, LockName, acquire
 from .pagination import AsyncRows
 from .query import AsyncQuery, execute
@@ -146,6 +157,20 @@ class AsyncClient:
     def atomic(self) -> AsyncAtomic:
         """Begins a transaction whose checks and steps are known in advance."""
         return AsyncAtomic(self._transport)
+
+    async def transact(
+        self,
+        statements: Sequence[Statement | str],
+        *,
+        enqueue: Sequence[PreparedMessage] = (),
+        **options: Unpack[CommitOptions],
+    ) -> TransactResult:
+        """Runs up to 100 statements in order, as one strictly serializable transaction and with one request.
+
+        Raises `ExpectationError` if a statement has another number of rows than it expects, or fails for a
+        row; nothing is applied then. The results can have 256 KiB, or 4 MiB if the list only reads.
+        """
+        return await transact(self._transport, statements, enqueue, given(options, CommitOptions))
 
     async def transaction(
         self, function: Callable[[AsyncTransaction], Returns[T]], *, deadline_ms: int | None = None

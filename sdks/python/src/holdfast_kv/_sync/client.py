@@ -12,9 +12,19 @@ from .._codecs import Codec, to_codec
 from .._errors import HoldfastError, bad_request
 from .._generated import responses
 from .._generated.results import OperationRecord
-from .._options import CallOptions, CommitOptions, LockOptions, QueryOptions, RateOptions, given, split
+from .._options import (
+    CallOptions,
+    CommitOptions,
+    LockOptions,
+    PreparedMessage,
+    QueryOptions,
+    RateOptions,
+    Statement,
+    given,
+    split,
+)
 from .._protocol import Request, present, resource_path, segment
-from .._results import Changes, RateLimitResult, from_json
+from .._results import Changes, RateLimitResult, TransactResult, from_json
 from .._thread_runtime import Returns
 from .access import Access
 from .admin import Indexes, Keyspaces
@@ -23,6 +33,7 @@ from .cluster import Cluster
 from .election import Election
 from .keyspace import Keyspace
 from .lease import Lease, grant
+from .lists import transact
 from .lock import Lock, LockName, acquire
 from .pagination import Rows
 from .query import Query, execute
@@ -142,6 +153,20 @@ class Client:
     def atomic(self) -> Atomic:
         """Begins a transaction whose checks and steps are known in advance."""
         return Atomic(self._transport)
+
+    def transact(
+        self,
+        statements: Sequence[Statement | str],
+        *,
+        enqueue: Sequence[PreparedMessage] = (),
+        **options: Unpack[CommitOptions],
+    ) -> TransactResult:
+        """Runs up to 100 statements in order, as one strictly serializable transaction and with one request.
+
+        Raises `ExpectationError` if a statement has another number of rows than it expects, or fails for a
+        row; nothing is applied then. The results can have 256 KiB, or 4 MiB if the list only reads.
+        """
+        return transact(self._transport, statements, enqueue, given(options, CommitOptions))
 
     def transaction(
         self, function: Callable[[Transaction], Returns[T]], *, deadline_ms: int | None = None

@@ -17,7 +17,15 @@ from .._errors import HoldfastError, bad_request
 from .._generated import responses
 from .._generated.options import MessageOptions
 from .._generated.results import Enqueued, QueueStats, Replaced
-from .._options import CallOptions, EnqueueOptions, MessageState, NewMessage, ReplaceOptions, given
+from .._options import (
+    CallOptions,
+    EnqueueOptions,
+    MessageState,
+    NewMessage,
+    PreparedMessage,
+    ReplaceOptions,
+    given,
+)
 from .._process import current_process
 from .._protocol import Request, Response, positive, present, resource_path
 from .._results import BatchError, StoredMessage, from_json
@@ -58,6 +66,11 @@ class Queue(Generic[T]):
         """Adds a message, whose body has at most 256 KiB."""
         checked = given(options, EnqueueOptions)
         return (self._enqueue(self._enqueue_request([self._encode(checked, body)], checked)))[0]
+
+    def message(self, body: T, **options: Unpack[MessageOptions]) -> PreparedMessage:
+        """Prepares a message for the option `enqueue` of `Client.transact`. Nothing is sent."""
+        message = {"keyspace": self.keyspace, "name": self.name, "body": from_model(self._model, body)}
+        return PreparedMessage(message | given(options, MessageOptions))
 
     def enqueue_many(
         self, messages: BulkInput[T | NewMessage[T]], **options: Unpack[EnqueueOptions]

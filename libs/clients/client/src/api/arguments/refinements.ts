@@ -90,6 +90,7 @@ export const REFINED = {
   'ReadOptions.maxStalenessMs': u32,
   'QueryOptions.maxStalenessMs': u32,
   'MembershipChange.replicas': u32,
+  'ExpectedStatement.expect': union({ number: count, object: object({ min: count, max: count }) }),
   'ReadOptions.minRevision': count,
   'WriteCallOptions.minRevision': count,
   'QueryOptions.minRevision': count,

@@ -38,6 +38,7 @@ import { Message, type StoredMessage } from './message.ts';
 import { POLL_MS, type Session } from './session.ts';
 import { type MessageHandler, Worker, type WorkOptions } from './worker.ts';
 import { AcknowledgementBatcher } from './acknowledgement-batcher.ts';
+import type { PreparedMessage } from '../query/transact.ts';
 
 /**
  * A gateway can have sent messages when it learns that their poll is cancelled, and they would lose an attempt. So a worker that
@@ -263,6 +264,11 @@ export class Queue<T> {
   /** Throws as {@link nameFor} does. @internal */
   toStep(transport: Transport, body: T, options: MessageOptions): Named & NewMessage {
     return { ...options, ...this.nameFor(transport), body: toJsonText(this.#codec, body) };
+  }
+
+  /** Prepares a message for the option `enqueue` of {@link Client.transact}. Nothing is sent. */
+  message(body: T, options: MessageOptions = {}): PreparedMessage {
+    return { ...options, ...this.#named, body: toJsonText(this.#codec, body) };
   }
 
   get #named(): Named {

@@ -255,7 +255,7 @@ export function writes(text: string): boolean {
 }
 
 /** @throws HoldfastError `HF_BAD_REQUEST` when a number would change */
-function parseRow(text: string, bigint: boolean): unknown {
+export function parseRow(text: string, bigint: boolean): unknown {
   try {
     return parseExactJson(text, bigint);
   } catch (cause) {

@@ -1,7 +1,8 @@
 import { EMPTY_BYTES, type Revision, utf8 } from '@holdfast/io';
 import {
   type Content,
-  listParameterStrings,
+  LIST_STATEMENTS_MAX,
+  type ListRunner,
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
@@ -11,36 +12,61 @@ import type { RequestedStep } from '@holdfast/transport';
 import { badRequest, HoldfastError, keyBehind } from '@holdfast/wire';
 import type { Attempt, ReadInterval } from '../attempt.ts';
 import type { PendingWrites } from '../pending-writes.ts';
+import { selectWrites } from './list-pages.ts';
 import { writes as isWriting } from './query.ts';
 
-/** With more written keys in its keyspaces, a statement first gets only the steps of the keys among its parameters. */
-const ALL_WRITES_KEYS_MAX = 16;
+/** The text and the parameters of the statements that share a request, in characters. A larger statement is sent alone. */
+const SHARED_CHARS_MAX = 256 * 1024;
+/** `await` and `Promise.all` start a query in a later microtask. A group waits for so many of them. */
+const GROUP_MICROTASKS = 3;
 
-/** Runs the statements of one attempt of a transaction, one page at a time, and adds their checks and writes to it (ADR 0129). */
+/** Runs one statement or several. */
+export type PageRunner = StatementRunner & Pick<ListRunner, 'pages'>;
+
+/** The first execution of a statement, at its place among the calls of the transaction. */
+interface Call {
+  readonly request: StatementRequest;
+  /** The state of the pending writes that it sees. */
+  position: number;
+  /** Undefined while nobody has asked for the rows of a `SELECT`. */
+  result: PromiseWithResolvers<StatementPage> | undefined;
+}
+
+/** Consecutive statements that wait for their turn together. */
+interface Group {
+  readonly calls: Call[];
+  /** `Attempt.calls` with this group as the last one. */
+  readonly place: number;
+  isOpen: boolean;
+}
+
+/**
+ * Runs the statements of one attempt of a transaction, and adds their checks and writes to it (ADR 0129). Those that are started
+ * together share a request (ADR 0175).
+ */
 export class TransactionStatements {
   readonly #attempt: Attempt;
-  readonly #statements: StatementRunner;
+  readonly #statements: PageRunner;
   /** The texts that have turned out to need all pending writes. */
   readonly #unnamed = new Set<string>();
+  #group: Group | undefined;
 
-  constructor(attempt: Attempt, statements: StatementRunner) {
+  constructor(attempt: Attempt, statements: PageRunner) {
     this.#attempt = attempt;
     this.#statements = statements;
   }
 
   /** The runner for one query object. Its first execution takes its place among the calls of the transaction now. */
   createRunner(first: StatementRequest): StatementRunner {
-    return isWriting(first.text) ? this.#startWriting(first) : this.#prepareReading();
+    const call: Call = { request: first, position: 0, result: undefined };
+    return isWriting(first.text) ? this.#startWriting(call) : this.#prepareReading(call);
   }
 
   /** Later calls wait for the statement, so it cannot wait to be awaited. It has a single page. */
-  #startWriting(request: StatementRequest): StatementRunner {
+  #startWriting(call: Call): StatementRunner {
     const attempt = this.#attempt;
-    const result = attempt.request(async (writes) => {
-      const page = await this.#readWith(request, writes, writes.position);
-      for (const step of page.transaction?.writes ?? []) writes.add(step, true);
-      return page;
-    });
+    const result = this.#start(call);
+    this.#join(call);
     // Unless the function asks for the result, it would not learn of rows that have failed.
     attempt.unfinished++;
     return {
@@ -51,19 +77,96 @@ export class TransactionStatements {
     };
   }
 
-  #prepareReading(): StatementRunner {
-    const attempt = this.#attempt;
-    const takePosition = (): Promise<number> => attempt.inOrder(({ position }) => position);
-    let visible = takePosition();
+  #prepareReading(first: Call): StatementRunner {
+    let [call, group] = [first, this.#join(first)];
     let executions = 0;
     return {
       page: (request) => {
+        if (request.cursor === undefined && executions++ > 0) {
+          call = { request, position: 0, result: undefined };
+          group = this.#join(call);
+        }
+        if (request.cursor === undefined && group.isOpen) return this.#start(call);
         // All pages show the writes from before the first one, so that a loop does not meet the rows that it writes.
-        if (request.cursor === undefined && executions++ > 0) visible = takePosition();
-        const position = visible;
-        return attempt.request(async (writes) => this.#readWith(request, writes, await position));
+        const placed = call;
+        return this.#attempt.request((writes) => this.#readWith(request, writes, placed.position));
       },
     };
+  }
+
+  #start(call: Call): Promise<StatementPage> {
+    const attempt = this.#attempt.open();
+    call.result = Promise.withResolvers();
+    attempt.unfinished++;
+    const end = (): void => void attempt.unfinished--;
+    // This also keeps a rejection that nobody awaits from being unhandled.
+    call.result.promise.then(end, end);
+    return call.result.promise;
+  }
+
+  /** Adds a statement to the group that is the last call of the transaction, or to a new one. */
+  #join(call: Call): Group {
+    const attempt = this.#attempt;
+    if (this.#group?.isOpen !== true || this.#group.place !== attempt.calls) {
+      const group: Group = { calls: [], place: attempt.calls + 1, isOpen: true };
+      this.#group = group;
+      void attempt.inOrder((writes) => this.#runGroup(group, writes));
+    }
+    this.#group.calls.push(call);
+    return this.#group;
+  }
+
+  /** Settles all calls of the group, and does not throw. */
+  async #runGroup(group: Group, writes: PendingWrites): Promise<void> {
+    for (let i = 0; i < GROUP_MICROTASKS; i++) await Promise.resolve();
+    group.isOpen = false;
+    const { calls } = group;
+    const started = calls.filter(({ result }) => result !== undefined);
+    let [ended, isShared] = [0, true];
+    let received: StatementPage[] = [];
+    for (const call of calls) {
+      call.position = writes.position;
+      if (call.result === undefined) continue;
+      try {
+        const shared = received.length === 0 && isShared ? takeShared(started, ended) : [];
+        if (shared.length > 1) {
+          received = await this.#readShared(shared, writes);
+          isShared = received.length > 0;
+        }
+        const ready = received.shift();
+        if (ready?.transaction?.needsAllWrites === true) this.#unnamed.add(call.request.text);
+        const page =
+          ready === undefined || ready.transaction?.needsAllWrites === true
+            ? await this.#readWith(call.request, writes, call.position)
+            : this.#accept(call.request, ready);
+        for (const step of page.transaction?.writes ?? []) writes.add(step, true);
+        call.result.resolve(page);
+      } catch (error) {
+        call.result.reject(error);
+      }
+      ended++;
+    }
+  }
+
+  /** Returns no pages if the error can be that of a later statement. Each then runs alone, and gets its own result. */
+  async #readShared(requests: readonly StatementRequest[], pending: PendingWrites): Promise<StatementPage[]> {
+    const attempt = this.#attempt;
+    const transaction = this.#selectWrites(requests, pending, pending.position);
+    const statements = requests.map(({ text, parameters }) => ({ text, parameters }));
+    const { pages } = await attempt.readAtSnapshot(async (revision) => {
+      const { deadlineMs, signal } = attempt;
+      const all = await this.#statements
+        .pages({ statements, revision, transaction, deadlineMs, signal })
+        .catch((error: unknown) => {
+          if (error instanceof HoldfastError && !error.retryable) return [];
+          throw error;
+        });
+      return {
+        pages: [...all],
+        revision: all.find((page) => page.revision !== 0)?.revision ?? (0 as Revision),
+      };
+    });
+    return pages;
   }
 
   /**
@@ -105,25 +208,24 @@ export class TransactionStatements {
     pending: PendingWrites,
     position: number,
   ): Promise<StatementPage> {
-    const { text, parameters } = request;
-    const { isChecked } = this.#attempt;
-    const lowerCase = text.toLowerCase();
-    const keyspaces = pending.keyspaces.filter((name) => lowerCase.includes(name.toLowerCase()));
-    const count = keyspaces.reduce((sum, name) => sum + pending.countKeys(name), 0);
-    if (count > ALL_WRITES_KEYS_MAX && !isChecked && !this.#unnamed.has(text)) {
-      const keys = Array.from(listParameterStrings(parameters), (key) => utf8(key));
-      const writes = keyspaces.flatMap((name) => keys.flatMap((key) => pending.ofKey(name, key, position)));
-      const page = await this.#read(request, { writes, isPartial: true });
-      if (page.transaction?.needsAllWrites !== true) return page;
-      this.#unnamed.add(text);
-    }
-    return this.#read(request, { writes: pending.list(keyspaces, position), isChecked });
+    const page = await this.#read(request, this.#selectWrites([request], pending, position));
+    if (page.transaction?.needsAllWrites !== true) return page;
+    this.#unnamed.add(request.text);
+    return this.#read(request, this.#selectWrites([request], pending, position));
+  }
+
+  #selectWrites(
+    requests: readonly StatementRequest[],
+    pending: PendingWrites,
+    position: number,
+  ): TransactionState {
+    const isPartial = requests.some(({ text }) => this.#unnamed.has(text)) ? false : undefined;
+    return selectWrites(pending, requests, { isChecked: this.#attempt.isChecked, isPartial }, position);
   }
 
   /** An error can follow from rows that no check covers, so it fails the attempt. */
   async #read(request: StatementRequest, transaction: TransactionState): Promise<StatementPage> {
     const attempt = this.#attempt;
-    const { text, parameters } = request;
     const page = await attempt.readAtSnapshot((revision) =>
       this.#statements.page({
         ...request,
@@ -133,6 +235,12 @@ export class TransactionStatements {
         signal: attempt.signal,
       }),
     );
+    return this.#accept(request, page);
+  }
+
+  /** Adds the checks of a page to the attempt. */
+  #accept({ text, parameters }: StatementRequest, page: StatementPage): StatementPage {
+    const attempt = this.#attempt;
     const { transaction: effects } = page;
     if (effects === undefined)
       return attempt.abort(badRequest('the gateway does not run statements inside transactions'));
@@ -141,6 +249,18 @@ export class TransactionStatements {
     // Changes get their revision at the commit. That of the snapshot would name a state without them.
     return page.changes === undefined ? page : { ...page, revision: 0 as Revision };
   }
+}
+
+/** The statements from this position on that fit into one request. */
+function takeShared(calls: readonly Call[], from: number): readonly StatementRequest[] {
+  const requests: StatementRequest[] = [];
+  let chars = 0;
+  for (const { request } of calls.slice(from, from + LIST_STATEMENTS_MAX)) {
+    chars += request.parameters.reduce((sum, { length }) => sum + length, request.text.length);
+    if (chars > SHARED_CHARS_MAX) break;
+    requests.push(request);
+  }
+  return requests;
 }
 
 function quote(name: string): string {

@@ -30,7 +30,7 @@ const Pick_a75a = is.object({
   lease: is.explicit(REFINED['LeaseReference']),
   ttlMs: REFINED['Ttl'],
 });
-const Queue_2f56 = is.implementing('of the type Queue', 'enqueue', 'enqueueMany', 'receive', 'work', 'stats', 'replace', 'cancel', 'reschedule', 'purge', 'delete', 'messages', 'redrive', 'discard', 'nameFor', 'toStep');
+const Queue_9a41 = is.implementing('of the type Queue', 'enqueue', 'enqueueMany', 'receive', 'work', 'stats', 'replace', 'cancel', 'reschedule', 'purge', 'delete', 'messages', 'redrive', 'discard', 'nameFor', 'toStep', 'message');
 const MessageOptions_37f9 = is.object({
   backoffMs: is.number,
   deduplicationId: is.unicode,
@@ -133,6 +133,31 @@ const QueryOptions_d5a8 = is.object({
   minRevision: REFINED['QueryOptions.minRevision'],
   pageSize: REFINED['QueryOptions.pageSize'],
   revision: REFINED['QueryOptions.revision'],
+  signal: AbortSignalLike_a4c7,
+});
+const Variants_1171 = is.object({
+  expect: is.explicit(REFINED['ExpectedStatement.expect']),
+  parameters: is.explicit(REFINED['readonly unknown[]']),
+  statement: is.explicit(is.union({ string: is.unicode, object: Statement_b4fa })),
+  text: is.explicit(is.unicode),
+});
+const PreparedMessage_3ae3 = is.object({
+  backoffMs: is.number,
+  body: is.unicode,
+  deduplicationId: is.unicode,
+  deduplicationMs: is.number,
+  delayMs: is.number,
+  group: is.unicode,
+  keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
+  maxAttempts: is.number,
+  name: is.unicode,
+  priority: is.number,
+}, 'body', 'keyspace', 'name');
+const TransactOptions_8629 = is.object({
+  bigint: is.boolean,
+  deadlineMs: REFINED['CallOptions.deadlineMs'],
+  enqueue: is.arrayOf(PreparedMessage_3ae3),
+  idempotencyKey: is.unicode,
   signal: AbortSignalLike_a4c7,
 });
 const Lease_ae66 = is.implementing('of the type Lease', 'inspect', 'revoke');
@@ -394,18 +419,6 @@ const RequestedCheck_288e = is.object({
   sealed: is.unicode,
   value: is.byteArray,
 }, 'condition', 'key');
-const Object_3ae3 = is.object({
-  backoffMs: is.number,
-  body: is.unicode,
-  deduplicationId: is.unicode,
-  deduplicationMs: is.number,
-  delayMs: is.number,
-  group: is.unicode,
-  keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
-  maxAttempts: is.number,
-  name: is.unicode,
-  priority: is.number,
-}, 'body', 'keyspace', 'name');
 const RequestedStep_4159 = is.object({
   contentType: is.byteArray,
   key: is.byteArray,
@@ -424,17 +437,17 @@ const Object_928e = is.object({
   keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
   name: is.unicode,
 }, 'delayMs', 'id', 'keyspace', 'name');
-const TransactionRequest_a306 = is.object({
+const TransactionRequest_54f2 = is.object({
   acknowledge: is.arrayOf(Delivery_a085),
   cancel: is.arrayOf(MessageStep_0ed1),
   checks: is.arrayOf(RequestedCheck_288e),
-  enqueue: is.arrayOf(Object_3ae3),
+  enqueue: is.arrayOf(PreparedMessage_3ae3),
   failure: is.arrayOf(RequestedStep_4159),
   fences: is.arrayOf(REFINED['Fence']),
   reschedule: is.arrayOf(Object_928e),
   success: is.arrayOf(RequestedStep_4159),
 }, 'checks', 'failure', 'success');
-const Variant_a920 = is.object({
+const Variant_5b62 = is.object({
   afterRevision: is.number,
   beforeRevision: is.number,
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
@@ -458,7 +471,7 @@ const Variant_a920 = is.object({
   repeatedSince: is.number,
   tenant: is.number,
   trace: OperationTrace_d852,
-  transaction: TransactionRequest_a306,
+  transaction: TransactionRequest_54f2,
 }, 'key', 'keyspace', 'kind', 'transaction');
 const Variant_dbbf = is.object({
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
@@ -531,7 +544,7 @@ const Variant_8ed3 = is.object({
   trace: OperationTrace_d852,
   value: is.byteArray,
 }, 'key', 'keyspace', 'kind', 'value');
-const Variants_81f4 = is.byKind({
+const Variants_1b48 = is.byKind({
   10: Variant_3b63,
   11: Variant_3b63,
   12: Variant_5651,
@@ -551,7 +564,7 @@ const Variants_81f4 = is.byKind({
   4: Variant_9fb4,
   5: Variant_7532,
   6: Variant_fa6f,
-  7: Variant_a920,
+  7: Variant_5b62,
   8: Variant_5365,
   9: Variant_dbbf,
 });
@@ -1273,10 +1286,10 @@ export const ATOMIC = {
   increment: throws({ key: REFINED['key: Key'], delta: is.optional(REFINED['increment(delta)']), options: is.optional(Pick_a75a) }),
   get: throws({ key: REFINED['key: Key'] }),
   fence: throws({ fence: REFINED['Fence'] }),
-  enqueue: throws({ queue: Queue_2f56, body: is.anything, options: is.optional(MessageOptions_37f9) }),
+  enqueue: throws({ queue: Queue_9a41, body: is.anything, options: is.optional(MessageOptions_37f9) }),
   acknowledge: throws({ message: REFINED['acknowledge(message)'] }),
-  cancel: throws({ queue: Queue_2f56, id: is.unicode, options: is.optional(MessageStepOptions_879d) }),
-  reschedule: throws({ queue: Queue_2f56, id: is.unicode, delayMs: is.number, options: is.optional(MessageStepOptions_879d) }),
+  cancel: throws({ queue: Queue_9a41, id: is.unicode, options: is.optional(MessageStepOptions_879d) }),
+  reschedule: throws({ queue: Queue_9a41, id: is.unicode, delayMs: is.number, options: is.optional(MessageStepOptions_879d) }),
   otherwise: throws({ steps: is.callable }),
   commit: rejects({ options: is.optional(Object_a2d9) }),
 };
@@ -1303,6 +1316,7 @@ export const CLIENT = {
   lease: rejects({ options: Object_9213 }),
   ready: rejects({ deadlineMs: is.optional(REFINED['ready(deadlineMs)']) }),
   query: throws({ statement: is.union({ string: is.unicode, object: Statement_b4fa }), parameters: is.optional(REFINED['readonly unknown[]']), options: is.optional(QueryOptions_d5a8) }),
+  transact: rejects({ statements: is.arrayOf(is.union({ string: is.unicode, object: Variants_1171 })), options: is.optional(TransactOptions_8629) }),
   transaction: rejects({ perform: is.callable, options: is.optional(CallOptions_1bec) }),
   lock: rejects({ name: is.unicode, options: is.optional(LockOptions_b3a3) }),
   tryLock: rejects({ name: is.unicode, options: is.optional(Omit_ed15) }),
@@ -1314,7 +1328,7 @@ export const CLIENT = {
   queues: throws({ options: is.optional(Object_81b1) }),
   batch: throws({  }),
   operation: rejects({ idempotencyKey: is.unicode, options: is.optional(CallOptions_1bec) }),
-  execute: rejects({ operation: Variants_81f4, signal: is.optional(AbortSignalLike_a4c7) }),
+  execute: rejects({ operation: Variants_1b48, signal: is.optional(AbortSignalLike_a4c7) }),
   watch: throws({ query: WatchQuery_80fe, sink: WatchSink_0357 }),
 };
 export const STATEMENTS = {
@@ -1399,6 +1413,7 @@ export const QUEUE = {
   delete: rejects({ options: is.optional(CallOptions_1bec) }),
   redrive: rejects({ options: is.optional(DeadLetterOptions_1b4d) }),
   discard: rejects({ options: is.optional(DeadLetterOptions_1b4d) }),
+  message: throws({ body: is.anything, options: is.optional(MessageOptions_37f9) }),
 };
 export const SCHEDULES = {
   put: rejects({ name: is.unicode, schedule: NewSchedule_6955, options: is.optional(CallOptions_1bec) }),
@@ -1469,10 +1484,10 @@ export const WEBHOOKS = {
 export const TRANSACTION = {
   in: throws({ keyspace: Keyspace_c416 }),
   fence: throws({ fence: REFINED['Fence'] }),
-  enqueue: throws({ queue: Queue_2f56, body: is.anything, options: is.optional(MessageOptions_37f9) }),
+  enqueue: throws({ queue: Queue_9a41, body: is.anything, options: is.optional(MessageOptions_37f9) }),
   acknowledge: throws({ message: REFINED['acknowledge(message)'] }),
-  cancel: throws({ queue: Queue_2f56, id: is.unicode, options: is.optional(MessageStepOptions_879d) }),
-  reschedule: throws({ queue: Queue_2f56, id: is.unicode, delayMs: is.number, options: is.optional(MessageStepOptions_879d) }),
+  cancel: throws({ queue: Queue_9a41, id: is.unicode, options: is.optional(MessageStepOptions_879d) }),
+  reschedule: throws({ queue: Queue_9a41, id: is.unicode, delayMs: is.number, options: is.optional(MessageStepOptions_879d) }),
   query: throws({ statement: is.union({ string: is.unicode, object: Statement_b4fa }), parameters: is.optional(REFINED['readonly unknown[]']), options: is.optional(JsonOptions_0bc6) }),
 };
 export const KEYSPACE = {
@@ -1565,10 +1580,10 @@ export const REPLICAS = {
   compact: rejects({ keyspace: REFINED['KeyspaceId'], node: REFINED['NodeId'], name: is.unicode, options: is.optional(CallOptions_1bec) }),
   skipEntry: rejects({ range: REFINED['RangeId'], entry: REFINED['skipEntry(entry)'], options: is.optional(SkipEntryOptions_dca3) }),
 };
-export const SUBMIT = throws({ operation: Variants_81f4, sink: OpSink_566c, tag: is.optional(is.number) });
+export const SUBMIT = throws({ operation: Variants_1b48, sink: OpSink_566c, tag: is.optional(is.number) });
 export const IN_ORDER = {
   cancel: throws({ ticket: REFINED['cancel(ticket)'], serial: is.number, cause: is.anything }),
-  submit: throws({ operation: Variants_81f4, sink: OpSink_566c, tag: is.number }),
+  submit: throws({ operation: Variants_1b48, sink: OpSink_566c, tag: is.number }),
 };
 export const SYNC_CLIENT = {
   keyspace: throws({ name: is.unicode, codec: is.optional(REFINED['Codec']) }),

@@ -1,0 +1,55 @@
+"""Several statements as one transaction, in one request. docs/reference/statement-lists.md has the rules."""
+
+from collections.abc import Sequence
+from typing import Any
+
+from .. import _shapes as shapes
+from .._errors import HoldfastError, bad_request
+from .._options import PreparedMessage, Statement
+from .._protocol import Request, present
+from .._results import StatementResult, TransactResult
+from .query import _statement, _writes, check_numbers
+from .transport import AsyncTransport
+
+
+def _encode(given: Statement | str) -> dict[str, Any]:
+    statement = Statement(given) if isinstance(given, str) else given
+    if not isinstance(statement, Statement):
+        raise bad_request(f"a statement is a str or a Statement, not {type(given).__name__}")
+    expect: Any = statement.expect
+    if isinstance(expect, tuple) and len(expect) == 2:
+        expect = present(min=expect[0], max=expect[1])
+    return _statement(statement.text, statement.parameters) | present(expect=expect)
+
+
+async def transact(
+    transport: AsyncTransport,
+    statements: Sequence[Statement | str],
+    enqueue: Sequence[PreparedMessage],
+    options: dict[str, Any],
+) -> TransactResult:
+    if not isinstance(statements, list | tuple) or not isinstance(enqueue, list | tuple):
+        raise bad_request("the statements and the messages must be lists or tuples")
+    if not all(isinstance(message, PreparedMessage) for message in enqueue):
+        raise bad_request("enqueue takes the results of Queue.message")
+    encoded = [_encode(statement) for statement in statements]
+    writes = bool(enqueue) or any(_writes(statement["query"]) for statement in encoded)
+    body = {"statements": encoded, "enqueue": [message._members for message in enqueue]}
+    if not writes:
+        options.pop("idempotency_key", None)
+    kind: Any = "recorded" if writes else "read"
+    request = Request("POST", "/v1/statements", kind, options, body=body, keys=len(encoded) + len(enqueue))
+    response = await transport.send(request, shapes.LIST_RESULT)
+    results = [
+        StatementResult(
+            result["rows"], result.get("changes", {}).get("changed", 0), result.get("warnings", [])
+        )
+        for result in response.json["results"]
+    ]
+    try:
+        for result in results:
+            check_numbers(result.rows)
+    except HoldfastError as error:
+        error.outcome = "applied" if writes else "not_applied"
+        raise
+    return TransactResult(results, response.json["revision"], response.replayed)

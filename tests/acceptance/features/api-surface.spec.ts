@@ -26,7 +26,7 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
   'the simulator changes ranges over its connection to the nodes':
     /^(listRanges|(get|split|merge|move)Range)\b/,
   'coordination: other runs of the model send its main operations, and it has tests of its own':
-    /^(\w+(Lease|Lock|Election|Leadership|Messages?|Queues?|QueueSchedules?|RateLimit)|campaign|resign)\b|[ .](Holdfast-(Fence|Lease)|lease|fences?|enqueue|acknowledge|cancel|reschedule)\b/,
+    /^(\w+(Lease|Lock|Election|Leadership|Messages?|Queues?|QueueSchedules?|RateLimit)|campaign|resign)\b|[ .](Holdfast-(Fence|Lease|Acknowledges)|lease|fences?|enqueue|acknowledge|cancel|reschedule)\b/,
   'schemas: other runs of the model change them, and they have tests of their own':
     /^(\w+Schema|listViolations)\b/,
   'lists of statements: other runs of the model send them, and they have tests of their own':

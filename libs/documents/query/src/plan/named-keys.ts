@@ -1,4 +1,4 @@
-import { type Expression, findCollation, listConjuncts, mapOperands } from '@holdfast/expression';
+import { type Expression, findCollation, listConjuncts, literal, mapOperands } from '@holdfast/expression';
 import { compareBytes, utf8 } from '@holdfast/io';
 import { KEY_BYTES_MAX } from '@holdfast/wire';
 
@@ -29,15 +29,21 @@ export function withoutNamedKeys(where: Expression | undefined): Expression | un
 export function narrowToKey(expression: Expression, key: string | undefined): Expression {
   const narrow = (operand: Expression): Expression => narrowToKey(operand, key);
   if (expression.kind !== 'case') return mapOperands(expression, narrow);
-  const { operands } = expression;
-  const isOfOtherKey = (condition: number): boolean =>
-    condition + 1 < operands.length &&
-    listKeyTexts(operands[condition])?.every((text) => text !== key) === true;
-  const kept = operands.filter((_, i) => !isOfOtherKey(i - (i % 2)));
+  const { at, operands } = expression;
+  // Without its keys, the programs of rows with the same value are equal.
+  const decided = operands.map((operand, i) => {
+    const texts = i % 2 === 0 && i + 1 < operands.length ? listKeyTexts(operand) : undefined;
+    return texts === undefined || key === undefined ? operand : literal(at, texts.includes(key));
+  });
+  const isSkipped = (condition: number): boolean => {
+    const one = decided[condition];
+    return condition + 1 < decided.length && one.kind === 'literal' && one.value === false;
+  };
+  const kept = decided.filter((_, i) => !isSkipped(i - (i % 2)));
   // A CASE needs one branch, whether or not it is taken.
   return {
     ...expression,
-    operands: (kept.length < 2 ? [...operands.slice(0, 2), ...kept] : kept).map(narrow),
+    operands: (kept.length < 2 ? [...decided.slice(0, 2), ...kept] : kept).map(narrow),
   };
 }
 

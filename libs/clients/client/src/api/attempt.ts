@@ -49,7 +49,6 @@ const EVALUATION_ERRORS: ReadonlySet<string> = new Set([
 /** The reads and the pending writes of one run of the function of a transaction. */
 export class Attempt {
   readonly transport: Transport;
-  readonly endsAtMs: number;
   readonly signal: CallOptions['signal'];
   /** Every change reads its row, and writes the whole value. */
   readonly isChecked: boolean;
@@ -78,7 +77,8 @@ export class Attempt {
   calls = 0;
   readonly #writes = new PendingWrites();
   #lastCall: Promise<unknown> = Promise.resolve();
-  readonly #operationMs: number;
+  readonly #getEndMs: () => number;
+  readonly #hasDefaultDeadline: boolean;
   /** The key whose leader has determined the revision. */
   #pinnedBy: Read | undefined;
   /** Ends with a statement that may determine the revision. */
@@ -86,21 +86,26 @@ export class Attempt {
 
   constructor(
     transport: Transport,
-    endsAtMs: number,
+    getEndMs: () => number,
     { deadlineMs, signal }: CallOptions,
     isChecked: boolean,
   ) {
     this.isChecked = isChecked;
-    this.#operationMs = deadlineMs ?? transport.deadlineMs;
+    this.#hasDefaultDeadline = deadlineMs === undefined;
     this.transport = transport;
-    this.endsAtMs = endsAtMs;
+    this.#getEndMs = getEndMs;
     this.signal = signal;
   }
 
-  /** The deadline of the next operation. @throws HoldfastError `HF_DEADLINE_EXCEEDED` when no time is left */
-  get deadlineMs(): number {
-    const leftMs = this.endsAtMs - this.transport.clock.monotonicMs();
-    if (leftMs > 0) return Math.max(1, Math.min(leftMs, this.#operationMs));
+  /**
+   * The deadline of the next operation. Undefined for the default one, which does not count the waits in the client.
+   *
+   * @throws HoldfastError `HF_DEADLINE_EXCEEDED` when no time is left
+   */
+  get deadlineMs(): number | undefined {
+    const leftMs = this.#getEndMs() - this.transport.clock.monotonicMs();
+    if (this.#hasDefaultDeadline && leftMs >= this.transport.deadlineMs) return undefined;
+    if (leftMs > 0) return Math.max(1, leftMs);
     throw new HoldfastError('HF_DEADLINE_EXCEEDED', { detail: 'the transaction has not ended in time' });
   }
 

@@ -70,7 +70,9 @@ export async function controlRequest<Options extends CallOptions, Result>(
 }
 
 /** Sends each page of a statement when the window has room for it. */
-export function controlStatements(transport: Transport, statements: StatementRunner): StatementRunner {
+export function controlStatements(transport: Transport, runner: StatementRunner): StatementRunner {
+  // Below the queue, so that a statement which is aborted while it waits is known to have had no effect.
+  const statements: StatementRunner = { page: (request) => loadPage(runner, request) };
   if (findFlow(transport) === undefined) return statements;
   return {
     page: (request) =>
@@ -82,6 +84,28 @@ export function controlStatements(transport: Transport, statements: StatementRun
           })
         : controlWrite(transport, statements, capture(request)),
   };
+}
+
+/** Ends as soon as the signal of the request is aborted, although the cluster may still finish the page. */
+function loadPage(runner: StatementRunner, request: StatementRequest): Promise<StatementPage> {
+  const { signal, text, transaction } = request;
+  if (signal === undefined) return runner.page(request);
+  return new Promise((resolve, reject) => {
+    const cancel = (outcome: 'unknown' | 'not_applied'): void =>
+      reject(new HoldfastError('HF_CANCELLED', { outcome, cause: signal.reason }));
+    if (signal.aborted) return cancel('not_applied');
+    const onAbort = (): void =>
+      cancel(
+        transaction !== undefined || ['read', 'explain'].includes(classifyStatement(text))
+          ? 'not_applied'
+          : 'unknown',
+      );
+    signal.addEventListener('abort', onAbort);
+    void runner
+      .page(request)
+      .then(resolve, reject)
+      .finally(() => signal.removeEventListener('abort', onAbort));
+  });
 }
 
 /** All attempts have the same idempotency key. An `UPDATE` or `DELETE` that may have begun is repeated after any transient error (ADR 0143). */

@@ -228,6 +228,14 @@ describe('a rate limit', () => {
     expect([new Set(ends), results.length]).toEqual([new Set(['ok']), 600]);
   });
 
+  it('delays the requests of transactions for longer than their deadline', async () => {
+    limitUntil(50_000);
+    const commit = (_: unknown, i: number): Promise<void> =>
+      db.transaction((tx) => tx.in(keys).set(`k${i}`, i));
+    await finish(Promise.all(Array.from({ length: 100 }, commit)));
+    expect(clock.monotonicMs()).toBeGreaterThan(50_000);
+  });
+
   it('fails a call at once if the wait would outlast its explicit deadline or its idempotency key', async () => {
     limitUntil(50_000);
     expect(await clock.settle(burst(1, { deadlineMs: 40_000 }), 2)).toEqual([
@@ -358,4 +366,21 @@ it('finishes more transactions than the window holds, although each waits for an
     db.transaction(() => db.transaction((inner) => inner.in(keys).set(`k${i}`, i)));
   await finish(Promise.all(times(200, nested)));
   expect(transport.sent).toHaveLength(200);
+});
+
+it('reports that an aborted statement has had no effect, unless it was sent', async () => {
+  let sent = 0;
+  open({ statements: { page: () => new Promise(() => sent++) } });
+  const controller = new AbortController();
+  const ends = Array.from({ length: 200 }, () =>
+    db
+      .query("INSERT INTO t (_key, n) VALUES ('a', 1)", [], { signal: controller.signal })
+      .changes()
+      .catch(({ outcome }: HoldfastError) => outcome),
+  );
+  await clock.settle(Promise.resolve(), 1);
+  controller.abort();
+  const outcomes = await Promise.all(ends);
+  expect(sent).toBeLessThan(200);
+  expect(outcomes).toEqual(outcomes.map((_, i) => (i < sent ? 'unknown' : 'not_applied')));
 });

@@ -21,7 +21,13 @@ import { badRequest, Condition, HoldfastError, OpKind, SEEN_ROWS_MAX, SeenRowsBu
 import { rejectGenerator } from './arguments/reject-generator.ts';
 import { TRANSACTION } from './arguments/generated/signatures.ts';
 import { checkMethods } from './arguments/signature.ts';
-import { SLOW_ANSWER_MS, TRANSACTION_DEADLINES, TRANSACTION_RETRY_MS } from '../base/limits.ts';
+import { findFlow } from '../base/flow/flow-controlled-transport.ts';
+import {
+  FLOW_RESEND_MS_MAX,
+  SLOW_ANSWER_MS,
+  TRANSACTION_DEADLINES,
+  TRANSACTION_RETRY_MS,
+} from '../base/limits.ts';
 import { Attempt, type Read, type ReadInterval, readName } from './attempt.ts';
 import { CoordinatedParts, toFence } from './coordination/coordinated-parts.ts';
 import type { MessageOptions, MessageStepOptions, Queue } from './coordination/queue.ts';
@@ -154,14 +160,13 @@ export class InteractiveTransactions {
     const transport = this.#transport;
     const { clock } = transport;
     const { base, attemptsMax, cap } = TRANSACTION_RETRY_MS;
-    const endsAtMs =
-      clock.monotonicMs() + (options.deadlineMs ?? TRANSACTION_DEADLINES * transport.deadlineMs);
+    const getEndMs = startDeadline(transport, options);
     let conflict: Conflict | undefined;
     let releaseMutex: Cancel | undefined;
     let isChecked = false;
     for (let attempts = 1; ; attempts++) {
       const beganMs = clock.monotonicMs();
-      const attempt = new Attempt(transport, endsAtMs, options, isChecked);
+      const attempt = new Attempt(transport, getEndMs, options, isChecked);
       const statements = new TransactionStatements(attempt, runner);
       const current = conflict?.current;
       if (current !== undefined) attempt.revision = Promise.resolve(current.revision);
@@ -179,7 +184,7 @@ export class InteractiveTransactions {
       } catch (error) {
         if (!(error instanceof HoldfastError) || error.outcome !== 'not_applied') throw error;
         // Conflicts have used up the time. The cluster is not to blame for what did not fit into the rest.
-        if (attempts > 1 && LATE.has(error.code) && endsAtMs - beganMs < SLOW_ANSWER_MS)
+        if (attempts > 1 && LATE.has(error.code) && getEndMs() - beganMs < SLOW_ANSWER_MS)
           throw conflictError(attempts - 1, error);
         // The rows of a statement fail for what they contain, such as the key of an INSERT that has a value.
         if (error instanceof StatementError) throw error;
@@ -190,6 +195,7 @@ export class InteractiveTransactions {
         attempt.isOver = true;
         releaseMutex?.();
       }
+      const endsAtMs = getEndMs();
       if (conflict.current === undefined || current !== undefined) {
         // A commit that is still under way at the deadline has an unknown outcome, so no attempt begins just before it.
         const tookMs = Math.min(SLOW_ANSWER_MS / 2, Math.max(base, clock.monotonicMs() - beganMs));
@@ -214,6 +220,17 @@ export class InteractiveTransactions {
       }
     }
   }
+}
+
+/** Returns when a transaction ends, on the monotonic clock. As for other calls, the default deadline begins again after a rate limit. */
+function startDeadline(transport: Transport, { deadlineMs }: CallOptions): () => number {
+  const beganMs = transport.clock.monotonicMs();
+  if (deadlineMs !== undefined) return () => beganMs + deadlineMs;
+  const control = findFlow(transport)?.control;
+  return () => {
+    const limitedUntilMs = Math.min(control?.limitedUntilMs ?? 0, beganMs + FLOW_RESEND_MS_MAX.call);
+    return Math.max(beganMs, limitedUntilMs) + TRANSACTION_DEADLINES * transport.deadlineMs;
+  };
 }
 
 /**

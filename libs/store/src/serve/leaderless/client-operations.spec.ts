@@ -80,6 +80,7 @@ it('a read after a deletion asks no other replica when all have had the deletion
     revision: () => 0,
     level: () => 0,
     minRevision: 7,
+    pinned: () => false,
   };
   const call = { reader, takesAnswer: () => true, absent: () => steps.push('absent') };
   const context = {
@@ -113,7 +114,14 @@ function readSet(kind: OpKind): readonly StoredValue[] {
   const own = largeSet();
   const answers: StoredValue[] = [];
   const call = {
-    reader: { kind: () => kind, key: () => utf8('k'), revision: () => 0, level: () => 0, minRevision: 0 },
+    reader: {
+      kind: () => kind,
+      key: () => utf8('k'),
+      revision: () => 0,
+      level: () => 0,
+      minRevision: 0,
+      pinned: () => false,
+    },
     port: { bytesQueued: 0, open: true },
     takesAnswer: () => true,
     awaits: () => undefined,

@@ -180,6 +180,7 @@ describe('a read at a revision of the future', () => {
       descriptor: { closed: ClosedKeyspaces.NONE },
       locks: new RangeLocks(),
       raft: { last: 5 },
+      closedRevision: 0,
       read: (round: RangeReadWaiter) => rounds.push(round),
     } as unknown as Replica;
     const { call, heard } = readCall(revisionOfWallMs(CLOCK_TIME.nowMs() + aheadMs));
@@ -201,6 +202,30 @@ describe('a read at a revision of the future', () => {
     const stamped = revisionOfWallMs(CLOCK_TIME.nowMs() + 3_600_000);
     expect(readAhead(3_600_000, stamped)).toEqual({ heard: 'served', clock: stamped });
   });
+});
+
+it('serves a get at a closed revision without a quorum', () => {
+  const revision = revisionOfWallMs(CLOCK_TIME.nowMs() - 1000);
+  const countRounds = (closedRevision: number): number => {
+    const executor = executorOf({ find: () => undefined }, 0, new HybridClock(CLOCK_TIME));
+    let rounds = 0;
+    const replica = {
+      id: range,
+      isLeader: true,
+      descriptor: { closed: ClosedKeyspaces.NONE },
+      locks: new RangeLocks(),
+      raft: { last: 5 },
+      closedRevision,
+      read: (round: RangeReadWaiter) => {
+        rounds++;
+        round.readable();
+      },
+    } as unknown as Replica;
+    for (let i = 0; i < 3; i++) execute(executor, readCall(revision).call, replica);
+    return rounds;
+  };
+  // The first round closes it.
+  expect([revision, revision - 1].map(countRounds)).toEqual([0, 1]);
 });
 
 describe('large values of one request', () => {

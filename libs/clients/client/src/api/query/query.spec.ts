@@ -1,4 +1,6 @@
 import { revision } from '@holdfast/io';
+import type { Transport } from '@holdfast/transport';
+import { controlStatements } from '../controlled-calls.ts';
 import { expect, it } from 'vitest';
 import { type Query, queryOver } from './query.ts';
 import type { QueryOptions } from '../options.ts';
@@ -46,7 +48,11 @@ it.each([
     },
   };
   const run = (): Promise<unknown> =>
-    queryOver(() => runner, { text, parameters: [] }, { signal: controller.signal }).all();
+    queryOver(
+      () => controlStatements({} as Transport, runner),
+      { text, parameters: [] },
+      { signal: controller.signal },
+    ).all();
   await expect(run()).rejects.toMatchObject({ code: 'HF_CANCELLED', outcome });
   await expect(run()).rejects.toMatchObject({ code: 'HF_CANCELLED', outcome: 'not_applied' });
   expect(sent).toBe(1);

@@ -224,29 +224,8 @@ export function queryOver<T>(
   const runner = createRunner(request);
   // The first page is small, for a short delay. Further pages are large, for fewer requests.
   const load: LoadPage = (previous) =>
-    loadPage(
-      runner,
-      previous === undefined ? request : { ...request, cursor: previous.cursor, isStreamed: true },
-    );
+    runner.page(previous === undefined ? request : { ...request, cursor: previous.cursor, isStreamed: true });
   return new Query(text, load, bigint, abort);
-}
-
-/** Ends as soon as the signal of the request is aborted, although the cluster may still finish the page. */
-function loadPage(runner: StatementRunner, request: StatementRequest): Promise<StatementPage> {
-  const { signal, text } = request;
-  if (signal === undefined) return runner.page(request);
-  return new Promise((resolve, reject) => {
-    const cancel = (outcome: 'unknown' | 'not_applied'): void =>
-      reject(new HoldfastError('HF_CANCELLED', { outcome, cause: signal.reason }));
-    if (signal.aborted) return cancel('not_applied');
-    const onAbort = (): void =>
-      cancel(['read', 'explain'].includes(classifyStatement(text)) ? 'not_applied' : 'unknown');
-    signal.addEventListener('abort', onAbort);
-    void runner
-      .page(request)
-      .then(resolve, reject)
-      .finally(() => signal.removeEventListener('abort', onAbort));
-  });
 }
 
 /** Whether a statement changes rows or indexes. */

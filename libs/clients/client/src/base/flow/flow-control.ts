@@ -71,6 +71,11 @@ export class FlowControl {
     return this.#waitingCount;
   }
 
+  /** The end of the latest wait that a rate limit has asked for, on the monotonic clock. */
+  get limitedUntilMs(): number {
+    return this.#limitedUntilMs;
+  }
+
   get isClosed(): boolean {
     return this.#isClosed;
   }

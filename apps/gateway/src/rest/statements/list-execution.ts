@@ -127,8 +127,9 @@ export async function executeList(
   const pages = await client.readListPages({ statements, revision, transaction, deadlineMs }, (runner) =>
     charging(runner, exchange),
   );
-  const results = pages.map(({ reads: _, cursor, transaction: effects, ...page }, i) => ({
+  const results = pages.map(({ cursor, transaction: effects, ...page }, i) => ({
     ...page,
+    reads: undefined,
     cursor: cursor && new StatementCursors(cipher, statements[i]).seal(cursor),
     transaction: effects && formatEffects(effects, reads),
   }));

@@ -21,6 +21,11 @@ export class PendingWrites {
   #position = 0;
   #hasRelativeSteps = false;
 
+  /** @param steps they are all kept, because a put that keeps an expiry depends on the one before it */
+  constructor(steps: readonly RequestedStep[] = []) {
+    for (const step of steps) this.#link(step, (older) => older);
+  }
+
   /** Names the current state. */
   get position(): number {
     return this.#position;
@@ -40,12 +45,17 @@ export class PendingWrites {
 
   /** @param step has the name of its keyspace @param includesEarlier it takes the place of all steps of its key */
   add(step: RequestedStep, includesEarlier = false): void {
+    this.#link(step, (older) => {
+      const replaces = older !== undefined && !isRelativeStep(older.step) && !isRelativeStep(step);
+      return includesEarlier ? undefined : replaces ? older.previous : older;
+    });
+  }
+
+  #link(step: RequestedStep, findPrevious: (older: Entry | undefined) => Entry | undefined): void {
     const [keyspace, name] = [String(step.keyspace), keyText(step.key)];
     const entries = this.#keyspaces.get(keyspace) ?? new Map<string, Entry>();
     const older = entries.get(name);
-    const replaces = older !== undefined && !isRelativeStep(older.step) && !isRelativeStep(step);
-    const previous = includesEarlier ? undefined : replaces ? older.previous : older;
-    const entry = { step, position: ++this.#position, older, previous };
+    const entry = { step, position: ++this.#position, older, previous: findPrevious(older) };
     this.#keyspaces.set(keyspace, entries.set(name, entry));
     this.#hasRelativeSteps ||= isRelativeStep(step);
   }

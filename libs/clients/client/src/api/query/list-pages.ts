@@ -32,8 +32,7 @@ export async function readListPages(
   const { statements, transaction, signal } = request;
   const { isChecked = false, isPartial = false } = transaction;
   const endsAtMs = clock.monotonicMs() + request.deadlineMs;
-  const pending = new PendingWrites();
-  for (const step of transaction.writes) pending.add(step);
+  const pending = new PendingWrites(transaction.writes);
   let { revision = 0 } = request;
 
   const read = async (statement: ListedStatement): Promise<StatementPage> => {

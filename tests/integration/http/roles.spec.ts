@@ -71,7 +71,7 @@ const REQUESTS: Readonly<Record<Caller, Readonly<Record<string, object | null>>>
     'POST /v1/pipeline': { requests: [{ method: 'DELETE', target: '/v1/keyspaces/roles/keys/x' }] },
     'POST /v1/transactions': { then: steps('delete') },
     'POST /v1/query': { query: "INSERT INTO roles (_key, n) VALUES ('x', 1)" },
-    'POST /v1/statements': { statements: [{ query: "DELETE FROM roles WHERE _key = 'x'" }] },
+    'POST /v1/statements': { statements: [{ query: "INSERT INTO roles (_key, n) VALUES ('x', 1)" }] },
     'POST /v1/tokens': { grants: [{ role: 'write', keyspace: 'roles' }] },
     'POST /v1/leases': { ttl_ms: 60_000 },
     'POST /v1/leases/1:renew': null,
@@ -198,7 +198,7 @@ async function isRefused(caller: Caller, line: string, body: object | null, head
     },
   );
   // These report a refusal for each operation or row.
-  if (/\/(batch|pipeline|transactions|query)$/.test(path))
+  if (/\/(batch|pipeline|transactions|query|statements)$/.test(path))
     return /HF_FORBIDDEN|HF_KEY_NOT_FOUND/.test(await response.text());
   await response.body?.cancel();
   // A key or a schedule of jobs that the caller may not read appears to be missing.
@@ -215,7 +215,7 @@ it.each(CASES)('$line needs the rights of $least', async ({ line, least, body })
   expect(await isRefused(least, line, body, headers), least).toBe(false);
   // All callers have one tenant, so a route that read the record first would replay it, or report a mismatch.
   // A writer of any prefix may run a statement, whose rows then fail.
-  for (const caller of isRecorded ? lower.slice(line.includes('/v1/query') ? 1 : 0) : [])
+  for (const caller of isRecorded ? lower.slice(/\/v1\/(query|statements)/.test(line) ? 1 : 0) : [])
     expect(await isRefused(caller, line, body, headers), `${caller}, with a used key`).toBe(true);
 });
 

@@ -89,20 +89,24 @@ export function controlStatements(transport: Transport, runner: StatementRunner)
 /** Ends as soon as the signal of the request is aborted, although the cluster may still finish the page. */
 function loadPage(runner: StatementRunner, request: StatementRequest): Promise<StatementPage> {
   const { signal, text, transaction } = request;
-  if (signal === undefined) return runner.page(request);
+  const mayWrite = (): boolean =>
+    transaction === undefined && !['read', 'explain'].includes(classifyStatement(text));
+  return unlessAborted(signal, () => runner.page(request), mayWrite);
+}
+
+function unlessAborted<T>(
+  signal: CallOptions['signal'],
+  send: () => Promise<T>,
+  mayWrite: () => boolean = () => false,
+): Promise<T> {
+  if (signal === undefined) return send();
   return new Promise((resolve, reject) => {
     const cancel = (outcome: 'unknown' | 'not_applied'): void =>
       reject(new HoldfastError('HF_CANCELLED', { outcome, cause: signal.reason }));
     if (signal.aborted) return cancel('not_applied');
-    const onAbort = (): void =>
-      cancel(
-        transaction !== undefined || ['read', 'explain'].includes(classifyStatement(text))
-          ? 'not_applied'
-          : 'unknown',
-      );
+    const onAbort = (): void => cancel(mayWrite() ? 'unknown' : 'not_applied');
     signal.addEventListener('abort', onAbort);
-    void runner
-      .page(request)
+    void send()
       .then(resolve, reject)
       .finally(() => signal.removeEventListener('abort', onAbort));
   });
@@ -152,7 +156,7 @@ export function controlLists(
     return controlRequest(transport, request, { bytes, send, isRepeatable: isRefusal });
   };
   return {
-    pages: (request) => control(request, (left) => lists.pages(left)),
+    pages: (request) => control(request, (left) => unlessAborted(left.signal, () => lists.pages(left))),
     transact(request) {
       const needsKey = lists.isRemote && request.idempotencyKey === undefined && isWritingList(request);
       const idempotencyScope = chooseScope(request.deadlineMs ?? transport.deadlineMs);

@@ -71,6 +71,25 @@ async def test_the_asynchronous_client_rejects_work_that_is_never_awaited() -> N
             db.queue("jobs").work(work, on_error=work)
 
 
+@pytest.mark.anyio
+@pytest.mark.parametrize(
+    "change",
+    [
+        lambda tx, keys: tx.increment(keys, "n"),
+        lambda tx, keys: tx.update(keys, "a", {"x": 1}),
+        lambda tx, keys: tx.patch(keys, "a", []),
+        lambda tx, _: tx.execute("DELETE FROM t WHERE _key = 'a'"),
+    ],
+)
+async def test_a_transaction_fails_if_a_change_is_never_awaited(change: Callable[..., Any]) -> None:
+    async def forgetful(tx: AsyncTransaction) -> None:
+        change(tx, db.keyspace("t")).close()
+
+    async with AsyncClient("http://127.0.0.1:1") as db:
+        with pytest.raises(HoldfastError, match="has not awaited"):
+            await db.transaction(forgetful)
+
+
 def test_an_error_can_be_sent_to_another_process() -> None:
     error = pickle.loads(pickle.dumps(HoldfastError("HF_TIMEOUT", "late", outcome="unknown")))
     assert str(error) == "HF_TIMEOUT: late (outcome: unknown)"

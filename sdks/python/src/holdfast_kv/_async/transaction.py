@@ -9,6 +9,7 @@ from typing import Any, Literal, Self, TypeVar, Unpack, overload
 
 from .. import _shapes as shapes
 from .._asyncio_runtime import Mutex, Returns, checked
+from .._awaited import must_be_awaited  # async only
 from .._callbacks import Builder
 from .._codecs import encode_json, encode_value, from_model, snapshot
 from .._errors import HoldfastError, bad_request
@@ -284,6 +285,7 @@ class AsyncTransaction:
         self._statement_reads: dict[str, str] = {}
         self._statement_mutex = Mutex()
         self._running_statements = 0
+        self._unawaited_calls = 0  # async only
         # The running statements that write, or wait for the writes of another one, and all that have begun.
         self._running_exclusive = self._begun_exclusive = 0
         self._writes = PendingWrites()
@@ -428,6 +430,7 @@ class AsyncTransaction:
         self._open()
         return _TransactionQuery(self, text, parameters, model, given(options, PageOptions))
 
+    @must_be_awaited  # async only
     async def execute(self, text: str, parameters: Sequence[Any] = ()) -> Changes:
         """Runs an `INSERT`, `UPDATE` or `DELETE` of up to 500 rows, whose writes are sent at the commit.
 
@@ -452,6 +455,7 @@ class AsyncTransaction:
     def delete(self, keyspace: AsyncKeyspace[Any], key: Key) -> None:
         self._writes.add(step("delete", *self._name(keyspace, key)))
 
+    @must_be_awaited  # async only
     async def update(
         self,
         keyspace: AsyncKeyspace[T],
@@ -463,6 +467,7 @@ class AsyncTransaction:
         with self._changing(keyspace):
             return await self._patch("merge", keyspace, key, encode_merge_patch(members), options)
 
+    @must_be_awaited  # async only
     async def patch(
         self,
         keyspace: AsyncKeyspace[T],
@@ -494,6 +499,7 @@ class AsyncTransaction:
         returning: Literal["new"],
         **options: Unpack[Expiry],
     ) -> Counted: ...
+    @must_be_awaited  # async only
     async def increment(
         self,
         keyspace: AsyncKeyspace[Any],
@@ -776,6 +782,8 @@ async def run_transaction(
                 raise tx._failure
             if tx._running_statements and raised is None:
                 raise bad_request("the function of a transaction has ended before one of its statements")
+            if tx._unawaited_calls and raised is None:  # async only
+                raise bad_request("the function of a transaction has not awaited one of its changes")
             raised = tx._change_error if raised is None else raised
             is_read_only = raised is not None or (tx._writes.is_empty and not tx._atomic._parts)
             is_current = is_read_only and tx._list_reads() <= tx._current_keys

@@ -83,11 +83,11 @@ async def test_the_asynchronous_client_rejects_work_that_is_never_awaited() -> N
 )
 async def test_a_transaction_fails_if_a_change_is_never_awaited(change: Callable[..., Any]) -> None:
     async def forgetful(tx: AsyncTransaction) -> None:
-        change(tx, db.keyspace("t")).close()
+        change(tx, client.keyspace("t")).close()
 
-    async with AsyncClient("http://127.0.0.1:1") as db:
+    async with AsyncClient("http://127.0.0.1:1") as client:
         with pytest.raises(HoldfastError, match="has not awaited"):
-            await db.transaction(forgetful)
+            await client.transaction(forgetful)
 
 
 def test_an_error_can_be_sent_to_another_process() -> None:

@@ -166,3 +166,16 @@ describe('throttled writes', () => {
     expect(pass(100)).toHaveLength(1);
   });
 });
+
+it('forgets a tenant without work, also if its expected responses were fractions of bytes', () => {
+  add('reader', 100, 3);
+  const { share } = begun[0];
+  for (let i = 0; i < 50; i++) {
+    begun[0].answerBytes = 1001 + i;
+    endOne();
+    add('reader', 100);
+  }
+  while (begun.length > 0) endOne();
+  add('reader', 100);
+  expect(begun[0].share).not.toBe(share);
+});

@@ -144,7 +144,8 @@ export class WorkShares<W extends Work> {
   }
 
   #start(share: Share, work: W): void {
-    const cost = work.bytes + work.operations * (OPERATION_BYTES + share.answerBytes);
+    // With fractions, the sums would not return to exactly 0.
+    const cost = work.bytes + work.operations * (OPERATION_BYTES + Math.ceil(share.answerBytes));
     work.cost = cost;
     work.begun = true;
     share.underWay += cost;

@@ -127,3 +127,16 @@ it('forgets a tenant without large responses at once', () => {
   loads.ended(first.load!, first);
   expect(push(1, 100).load).not.toBe(first.load);
 });
+
+it('continues a lane beside other tenants after frames whose expected responses are fractions of bytes', () => {
+  const { load } = push(1, 100_000);
+  const { lane } = queue.next(0) ?? {};
+  const costs = Array.from({ length: 20 }, (_, i) => {
+    load?.answered(1001 + i);
+    return load?.estimateCost({ bytes: 10, isWrite: false }) ?? 0;
+  });
+  for (const cost of costs) lane?.sent(cost);
+  for (const cost of costs) lane?.ended(cost, 0, 0);
+  push(2, 100);
+  expect([send(), send()]).toEqual([2, 1]);
+});

@@ -76,9 +76,9 @@ export class TenantLoad {
     this.#answerBytes += (bytes - this.#answerBytes) * NEWEST_WEIGHT;
   }
 
-  /** Estimated bytes of the operation and its response. */
+  /** Estimated bytes of the operation and its response. It is an integer, so that the sum of a lane returns to exactly 0. */
   estimateCost({ bytes, isWrite }: SizedOp): number {
-    return OPERATION_BYTES + (isWrite ? bytes : bytes + this.#answerBytes);
+    return OPERATION_BYTES + (isWrite ? bytes : bytes + Math.ceil(this.#answerBytes));
   }
 }
 

@@ -136,6 +136,13 @@ function drawStatement(random: Prng): Pick<StatementRequest, 'text' | 'parameter
   return { text, parameters };
 }
 
+/** They are few, so that their plans are cached when a disturbance comes. */
+const SELECTS = [
+  'SELECT * FROM t WHERE _key = $1',
+  "SELECT _key, n FROM t WHERE _key IN ($1, 'y') AND t > '2026-01-01T00:30:00Z'",
+  'SELECT _key, u FROM t WHERE u IN (0, 1) AND _key <> $1 ORDER BY _key',
+];
+
 /** Changes what the plans depend on, in the same way for each store. */
 function drawDisturbance(random: Prng): (store: Store) => Promise<unknown> {
   const [key, schema, unique] = [
@@ -164,7 +171,7 @@ function drawDisturbance(random: Prng): (store: Store) => Promise<unknown> {
   return randomPick(random, disturbances);
 }
 
-it('gives a change that names its keys the results and the effects of its general plan', async () => {
+it('gives a statement that names its keys the results and the effects of its general plan', async () => {
   const random = new Prng(89);
   const stores = [new Store('best'), new Store('general')];
   const inBoth = async <T>(work: (store: Store) => Promise<T>): Promise<readonly T[]> => [
@@ -180,6 +187,11 @@ it('gives a change that names its keys the results and the effects of its genera
           .catch(describeError)
           .then(() => store.readRows()),
       );
+      for (const text of SELECTS) {
+        const request = { text, parameters: [`"${KEYS[i % KEYS.length]}"`] };
+        const [best, general] = await inBoth((store) => store.observe(request, GRANTS[i % 5]));
+        expect(best, `${i}: ${text}`).toEqual(general);
+      }
     }
     const idempotencyKey = randomChance(random, 0.7) ? utf8(`request ${i}`) : undefined;
     const request = {

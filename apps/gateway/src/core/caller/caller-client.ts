@@ -10,6 +10,7 @@ import {
   type CallerCredentials,
   CallerKeyspaces,
   getRecordReader,
+  listRightsFor,
   ROLES,
   scopedKey,
   type TemporaryTokens,
@@ -172,7 +173,8 @@ export class CallerClient {
   }
 
   /**
-   * A list of statements as one transaction. Its results are repeated only to this principal, and only while it has the same grants.
+   * A list of statements as one transaction. Its results are repeated only to this principal, and only while it has the same grants
+   * for their keyspaces.
    *
    * @param wrap sees each page of each attempt
    * @param onCommit called before each commit that is permitted
@@ -197,7 +199,10 @@ export class CallerClient {
           onCommit(commit.transaction);
         },
         principal: getRecordReader(caller),
-        rights: caller.principal.grants,
+        rights: listRightsFor(
+          caller.principal.grants,
+          request.statements.map(({ text }) => text),
+        ),
       },
     );
   }

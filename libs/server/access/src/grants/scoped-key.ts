@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto';
 import type { Caller } from './caller.ts';
+import { ANY_NAME, type Grant } from './principal.ts';
 
 /**
  * Combines an idempotency key with its tenant, so that tenants cannot collide. The result is a SHA-256 digest, which
@@ -20,4 +21,19 @@ export function getRecordReader({ principal: { id, isTemporary, grants } }: Call
   if (isTemporary !== true) return id;
   const rights = grants.map(({ role, keyspace, start }) => [role, keyspace, hash('sha256', start)]);
   return `${id} ${hash('sha256', JSON.stringify(rights))}`;
+}
+
+/**
+ * The rights on which the results of statements can depend, as a part of the identity of their request. It leaves out the ids of
+ * keyspaces and the grants for other ones, because a restore or a deletion changes those without any action of the caller.
+ */
+export function listRightsFor(
+  grants: readonly Grant[],
+  texts: readonly string[],
+): readonly Omit<Grant, 'keyspaceId'>[] {
+  // A name that occurs by chance, as in a string, only makes the identity stricter.
+  const text = texts.join('\n').toLowerCase();
+  return grants
+    .filter(({ keyspace }) => keyspace.endsWith(ANY_NAME) || text.includes(keyspace.toLowerCase()))
+    .map(({ role, keyspace, start, end }) => ({ role, keyspace, start, end }));
 }

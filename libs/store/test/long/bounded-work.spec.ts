@@ -74,14 +74,14 @@ describe('beside rows that cost their indexes much', () => {
 });
 
 it('refuses updates whose rows do not fit into memory together, and applies the others', async () => {
-  const { cluster, client, rows } = await start([]);
+  const { cluster, rows } = await start([]);
   for (const key of ['a', 'b']) await cluster.settle(rows.set(key, { n: 0, text: 'x'.repeat(1_000_000) }));
   // The assignment to `text.x` fails, so no statement conflicts with another.
   const text = 'UPDATE default SET m = 1, n = 1, text.x = 1 WHERE TRUE';
   // As in a gateway, which passes a refusal on instead of retrying.
-  const permit = () => ({ keyspace: 'default', keys: undefined });
+  const client = cluster.connect(1, {}, { proxy: true });
   const update = (id: number): Promise<unknown> =>
-    client.statements.page({ text, parameters: [], permit, idempotencyKey: utf8(`update-${id}`) }).then(
+    client.statements.page({ text, parameters: [], idempotencyKey: utf8(`update-${id}`) }).then(
       ({ changes }) => changes?.failed,
       (error: HoldfastError) => error.code,
     );

@@ -225,12 +225,13 @@ export class StoreCluster implements DamagedCluster {
   }
 
   /** A client of the library on such a machine. */
-  connect(index: number, observer: ClientObserver = {}): DirectClient {
+  connect(index: number, observer: ClientObserver = {}, { proxy = false } = {}): DirectClient {
     return new DirectClient({
       ...this.addClientMachine(index),
       seeds: this.addresses,
       clusterId: CLUSTER_ID,
       observer,
+      proxy,
     });
   }
 

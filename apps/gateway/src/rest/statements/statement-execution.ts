@@ -58,7 +58,8 @@ export class StatementExecution {
     const cursors = new StatementCursors(cipher, given);
     const reads = new SealedReads(cipher, client.caller.principal.tenant);
     const transaction =
-      body.transaction && (await request.server.longWork.begin(readTransactionState(body.transaction, reads)));
+      body.transaction &&
+      (await request.server.longWork.begin(readTransactionState(body.transaction, reads)));
     const fenced = client.permitFence(readFence(request.headers, 'default'));
     const isAbandoned = (): boolean => responseWriter.isOver;
     const wanted = Object.assign(

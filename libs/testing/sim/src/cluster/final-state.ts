@@ -107,8 +107,8 @@ async function checkEqual(cluster: StoreCluster): Promise<void> {
     if (differences.length === 0) return;
     const isStill = !hasStrayKeys && before === describePositions(cluster) && unevenIn(cluster).length === 0;
     if (isStill || poll === POLLS_MAX) throw new Violation('equal-replicas', differences.join('; '));
-    // A replica leaves the list of ranges before its keys leave the tree.
-    if (hasStrayKeys) await scheduler.runUntil(scheduler.nowUs + REMOVAL_MS * 1000);
+    // A replica leaves the list of ranges before its keys leave the tree, and a backlog of expired values takes many entries.
+    await scheduler.runUntil(scheduler.nowUs + REMOVAL_MS * 1000);
     await scheduler.runUntil(scheduler.nowUs + CONVERGE_MS * 1000, () => unevenIn(cluster).length === 0);
   }
 }

@@ -3,22 +3,24 @@
 import secrets
 from collections import Counter
 from collections.abc import Callable
+from dataclasses import is_dataclass, make_dataclass
 from datetime import UTC, date, datetime, timedelta, timezone
 from decimal import Decimal
 from enum import Enum
 from functools import partial
 from os import environ
 from random import Random
-from typing import Any, Literal, NamedTuple
+from typing import Any, Literal, NamedTuple, cast
 from uuid import UUID
 
 import pytest
 from pydantic import AliasChoices, BaseModel, ConfigDict, Field, create_model
 from support import PATIENCE_MS
+from typing_extensions import TypedDict
 
 from holdfast_kv import JSON, Client, HoldfastError
 
-MODELS = 120
+MODELS = 200
 
 
 class Color(Enum):
@@ -57,14 +59,16 @@ LOSSY: list[tuple[Any, list[Any]]] = [
     (bytes, [b"a", b"\xff"]),
     (datetime, [NOON, NOON.replace(tzinfo=None)]),
 ]
+WRAPPERS: dict[str, Callable[[Any], Any]] = {
+    "named tuple": lambda kind: cast(Any, NamedTuple)("Wrapper", [("part", kind)]),
+    "typed dict": lambda kind: cast(Any, TypedDict)("Wrapper", {"part": kind}),
+    "dataclass": lambda kind: make_dataclass("Wrapper", [("part", kind)]),
+}
 
 
 def generate_kind(random: Random, depth: int) -> Kind:
-    form = (
-        random.choice(["scalar"] * 4 + ["optional", "optional", "list", "dict", "model", "union"])
-        if depth
-        else "scalar"
-    )
+    forms = ["optional", "optional", "list", "dict", "model", "model", "union", *WRAPPERS]
+    form = random.choice(["scalar"] * 6 + forms) if depth else "scalar"
     if form == "scalar":
         is_storable = random.random() < 0.9
         annotation, values = random.choice(STORABLE if is_storable else LOSSY)
@@ -79,6 +83,9 @@ def generate_kind(random: Random, depth: int) -> Kind:
             a.is_storable and b.is_storable,
         )
     inner, create, is_storable = generate_kind(random, depth - 1)
+    if form in WRAPPERS:
+        wrapper = WRAPPERS[form](inner)
+        return Kind(wrapper, lambda: wrapper(part=create()), is_storable)
     if form == "optional":
         return Kind(inner | None, lambda: random.choice([None, create()]), is_storable)
     if form == "list":
@@ -127,7 +134,9 @@ def omit_field(random: Random, value: Any) -> Any:
             return inner
         del members[random.choice(list(members))]
         return members
-    if isinstance(value, list):
+    if is_dataclass(value):
+        return omit_field(random, vars(value))
+    if isinstance(value, list | tuple):
         parts = omit_field(random, dict(enumerate(value)))
         return parts and list(parts.values())
     for name, part in value.items() if isinstance(value, dict) else ():
@@ -144,16 +153,21 @@ def test_a_write_reads_back_as_it_was_written_or_is_refused() -> None:
             random = Random(seed)
             model, create, is_storable = generate_model(random, 2)
             rows, key, stored = db.keyspace(name, model), str(seed), None
-            for form in ("set", "fields", "dump", "aliased dump"):
+            for form in ("set", "fields", "dump", "aliased dump", "stored"):
                 value = create()
                 write: Callable[[], object]
+                is_readable = is_storable
                 names = {each for each in model.model_fields if random.random() < 0.7}
                 if form == "set":
                     write, wanted = partial(rows.set, key, value), value
+                elif form == "stored" and is_storable:
+                    write, wanted = partial(rows.update, key, JSON.decode(rows.codec.encode(value))), value
                 elif stored is not None and (is_storable or form == "fields"):
                     changes = {each: getattr(value, each) for each in names}
                     dump = partial(value.model_dump, mode="json", include=names, by_alias=form != "dump")
                     write = partial(rows.update, key, changes if form == "fields" else dump())
+                    # The aliases of a nested model in a dump need not be those under which it is stored.
+                    is_readable &= form != "aliased dump" or "field_" not in repr(list(dump().values()))
                     wanted = stored.model_copy(update=changes)
                 else:
                     continue
@@ -161,7 +175,7 @@ def test_a_write_reads_back_as_it_was_written_or_is_refused() -> None:
                     write()
                     stored = wanted
                 except HoldfastError as error:
-                    assert not is_storable and error.code == "HF_BAD_REQUEST", (seed, form, error)
+                    assert not is_readable and error.code == "HF_BAD_REQUEST", (seed, form, error)
                 outcomes[form, stored is wanted] += 1
                 item = rows.get(key)
                 assert (item and item.value) == stored, (seed, form)
@@ -169,8 +183,8 @@ def test_a_write_reads_back_as_it_was_written_or_is_refused() -> None:
                     # No field has a second spelling, and each has the form that SQL gets from `set`.
                     data = rows.codec.encode(item.value)
                     assert JSON.decode(item.data) == JSON.decode(data)
-            if incomplete := omit_field(random, dict(create())):
-                with pytest.raises(HoldfastError, match="pass all its fields"):
+            if is_storable and (incomplete := omit_field(random, dict(create()))):
+                with pytest.raises(HoldfastError, match="HF_BAD_REQUEST"):
                     rows.update(key, incomplete)
                 outcomes["incomplete", False] += 1
-    assert len(outcomes) == 7 and min(outcomes.values()) > 1, outcomes
+    assert len(outcomes) == 9 and min(outcomes.values()) > 1, outcomes

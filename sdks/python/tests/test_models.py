@@ -1,11 +1,13 @@
 """What is stored for a pydantic model is read back as the same model, and fits its schema."""
 
 import secrets
+from collections import deque
 from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from decimal import Decimal
 from os import environ
+from types import MappingProxyType, SimpleNamespace
 from typing import Annotated, Any, Literal, NamedTuple, NotRequired, Self
 from uuid import UUID, uuid4
 from zoneinfo import ZoneInfo
@@ -23,6 +25,7 @@ from pydantic import (
     ValidationInfo,
     computed_field,
     field_validator,
+    model_serializer,
     model_validator,
 )
 from support import PATIENCE_MS
@@ -150,7 +153,10 @@ def test_a_write_that_would_read_back_differently_is_refused(store: tuple[Client
         (lambda: plans.update("a", {"name": None}), "valid string"),
         (lambda: plans.update("a", {"price": -1}), "greater than"),
         (lambda: plans.update("a", {"limt": 1}), "not a field of Plan"),
-        (lambda: plans.update("a", {"address": {"cty": "x"}}), "not a field of Address"),
+        (
+            lambda: plans.update("a", {"address": {"city": "x", "zp": "1"}}),
+            "'zp', which is not among its fields",
+        ),
         (lambda: plans.update("a", {"price": 1, "cost": 2}), "two names"),
         (lambda: plans.update("b", {"limit": 1}, create=True), "lacks name, price"),
         (lambda: plans.patch("a", [{"op": "add", "path": "/price", "value": 1}]), "does not read /price"),
@@ -163,7 +169,7 @@ def test_a_write_that_would_read_back_differently_is_refused(store: tuple[Client
 
 
 def check_order(high: int, info: ValidationInfo) -> int:
-    assert high >= info.data["low"]
+    assert high >= info.data.get("low", 0)
     return high
 
 
@@ -207,7 +213,7 @@ def test_fields_that_depend_on_each_other_are_updated_together(store: tuple[Clie
     for changes in ({"low": 7}, {"high": 6}):
         with pytest.raises(HoldfastError, match="pass all of them"):
             inner.update("inner", changes)
-        with pytest.raises(HoldfastError, match="pass all its fields"):
+        with pytest.raises(HoldfastError, match="Field required|bounds lacks high"):
             outer.update("outer", {"bounds": changes})
     both = {"low": 7, "high": 8}
     inner.update("inner", both)
@@ -248,7 +254,7 @@ def test_a_nested_model_is_replaced_as_a_whole(store: tuple[Client, str], kind: 
     for part in ({"limit": 5}, {"kind": "card", "limit": 5}):
         for changes in ({"pay": part}, {"others": {"b": [part]}}):
             with pytest.raises(
-                HoldfastError, match="last4: pass all its fields or an instance, or use patch"
+                HoldfastError, match=r"lacks (kind, )?last4.*or an instance, or use patch|using discriminator"
             ):
                 users.update("a", changes)
     assert [row.value for row in users.scan()] == [user]
@@ -259,7 +265,7 @@ def test_a_nested_model_is_replaced_as_a_whole(store: tuple[Client, str], kind: 
             assert users.update("a", {"pay": card}, returning="new").value == User(pay=Card(limit=5))
 
 
-def test_a_nested_typed_dict_or_named_tuple_needs_all_its_fields(store: tuple[Client, str]) -> None:
+def test_a_nested_typed_dict_or_named_tuple_is_replaced_as_a_whole(store: tuple[Client, str]) -> None:
     class Label(TypedDict):
         size: int
         text: NotRequired[str]
@@ -276,16 +282,17 @@ def test_a_nested_typed_dict_or_named_tuple_needs_all_its_fields(store: tuple[Cl
     marks, mark = db.keyspace(name, Mark), Mark(label={"size": 1, "text": "keep"}, at=Point(1, 5))
     marks.set("a", mark)
     refused: list[dict[str, Any]] = [
-        {"label": {"size": 2}},
+        {"at": [2]},
         {"label": {"size": 2, "text": "", "txet": "new"}},
         {"at": {"x": 2}},
     ]
     for changes in refused:
-        with pytest.raises(HoldfastError, match=r"pass all its fields|not a field of Label"):
+        with pytest.raises(HoldfastError, match=r"pass all its fields"):
             marks.update("a", changes)
     assert [row.value for row in marks.scan()] == [mark]
     changed = marks.update("a", {"label": {"size": 2, "text": "new"}, "at": Point(2, 3)}, returning="new")
     assert changed.value == Mark(label={"size": 2, "text": "new"}, at=Point(2, 3))
+    assert marks.update("a", {"label": {"size": 3}}, returning="new").value.label == {"size": 3}
 
 
 def test_the_members_and_the_class_of_a_named_tuple_are_checked(store: tuple[Client, str]) -> None:
@@ -320,8 +327,51 @@ def test_a_dict_needs_the_fields_of_the_variant_that_validation_chooses(store: t
         pay: dict[int, Annotated[Card | Limit, Field(union_mode="left_to_right")]]
 
     db, name = store
-    with pytest.raises(HoldfastError, match="whole Card, but lacks kind, last4"):
+    with pytest.raises(HoldfastError, match="pay.1 lacks kind, last4"):
         db.keyspace(name, User).update("a", {"pay": {"1": {"limit": 5}}})
+
+
+def test_no_container_hides_an_incomplete_model(store: tuple[Client, str]) -> None:
+    class Read(Card, from_attributes=True):
+        pass
+
+    class Wallet(BaseModel):
+        cards: list[Read] = []
+        named: dict[str, Read] = {}
+
+    db, name = store
+    wallets, part = db.keyspace(name, Wallet), {"limit": 5}
+    wallets.set("a", Wallet(cards=[Read(last4="4242")]))
+    hidden: list[dict[str, Any]] = [
+        {"cards": deque([part])},
+        {"cards": iter([part])},
+        {"cards": {"a": part}.values()},
+        {"cards": [MappingProxyType(part)]},
+        {"cards": [SimpleNamespace(limit=5)]},
+        {"named": MappingProxyType({"a": part})},
+    ]
+    for changes in hidden:
+        with pytest.raises(HoldfastError, match="pass all its fields"):
+            wallets.update("a", changes)
+    assert [row.value for row in wallets.scan()] == [Wallet(cards=[Read(last4="4242")])]
+
+
+def test_an_update_is_refused_if_a_serializer_renames_its_fields(store: tuple[Client, str]) -> None:
+    class Packed(Bounds):
+        @model_serializer
+        def pack(self) -> dict[str, list[int]]:
+            return {"span": [self.low, self.high]}
+
+        @model_validator(mode="before")
+        @classmethod
+        def unpack(cls, data: Any) -> Any:
+            return dict(zip(("low", "high"), data["span"], strict=True)) if "span" in data else data
+
+    db, name = store
+    rows = db.keyspace(name, Packed)
+    rows.set("a", Packed(low=1, high=2))
+    with pytest.raises(HoldfastError, match="other members than those of the update; use set"):
+        rows.update("a", {"low": 3, "high": 4})
 
 
 def test_a_generated_default_is_stored_or_the_write_is_refused(store: tuple[Client, str]) -> None:

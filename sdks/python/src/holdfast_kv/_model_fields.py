@@ -132,21 +132,15 @@ def _list_members(model: Any) -> list[str]:
     return [getattr(choice, "path", [choice])[0] for choice in choices]
 
 
-def find_difference(written: Any, read: Any, path: str, *, is_input: bool = False) -> str | None:
-    """Describes the first part of a value that is read back as something else.
-
-    With `is_input`, the written value can have the JSON forms of its parts, such as a dict for a dataclass.
-    """
-    if is_input and isinstance(written, str | int | float):
-        return None
+def find_difference(written: Any, read: Any, path: str) -> str | None:
+    """Describes the first part of a value that is read back as something else."""
     if hasattr(written, "_make") and hasattr(read, "_make") and type(written) is not type(read):
         # Two named tuples are equal if their values are.
         return f"{path} would be read back as {type(read).__name__}, not as this {type(written).__name__}"
     parts, read_parts = list_parts(written), list_parts(read)
     is_related = isinstance(written, type(read)) or isinstance(read, type(written))
-    is_form = is_input and isinstance(written, dict) and has_fields(type(read))
     is_alike = any(isinstance(written, kind) and isinstance(read, kind) for kind in (Mapping, list | tuple))
-    if parts is None or read_parts is None or not (is_related or is_form or is_alike):
+    if parts is None or read_parts is None or not (is_related or is_alike):
         if _is_equal(written, read):
             return None
         if read is _MISSING:
@@ -155,7 +149,7 @@ def find_difference(written: Any, read: Any, path: str, *, is_input: bool = Fals
         return f"{path} would be read back as {result}, not as this {type(written).__name__}"
     for name, part in parts.items():
         inner = f"{path}.{name}" if isinstance(name, str) else f"{path}[{name}]"
-        if difference := find_difference(part, read_parts.get(name, _MISSING), inner, is_input=is_input):
+        if difference := find_difference(part, read_parts.get(name, _MISSING), inner):
             return difference
     return (
         f"{path} would be read back with further parts" if is_alike and len(read_parts) > len(parts) else None

@@ -6,8 +6,10 @@ It never merges into a nested model, because the client does not know what is st
 """
 
 import sys
-from collections.abc import Collection, Mapping, Sequence
-from functools import lru_cache
+from collections.abc import Mapping, Sequence
+from functools import cache, lru_cache, partial
+from inspect import signature
+from itertools import starmap
 from types import UnionType
 from typing import Any, Literal, TypeAlias, TypedDict, Union, cast, get_args, get_origin
 
@@ -21,7 +23,7 @@ from ._model_fields import (
     list_fields,
     list_parts,
 )
-from ._models import is_pydantic, load, member_types
+from ._models import is_pydantic, load
 
 # The name of a step of a transaction, and its body.
 Patch: TypeAlias = tuple[Literal["merge", "patch"], bytes]
@@ -35,12 +37,12 @@ def encode_update(codec: Codec[Any], members: dict[str, Any], creates: bool | No
             raise ValueError("the model checks or converts the value as a whole; use set")
         match list_choices(codec.model):
             case [model] if has_fields(model):
-                given = _respell_fields(model, members, "the update")
+                given = _to_stored_names(model, members)
                 if creates and (missing := _name_missing(model, given)):
                     raise ValueError(f"with create, it needs all the fields, and lacks {missing}")
                 return "patch", encode_json(_assign(model, given))
             case [model] if (get_origin(model) or model) in (dict, Mapping):
-                converted = _convert(model, _respell(model, members, "the update"))
+                converted = _convert(model, members)
                 return "patch", encode_json([_add(_pointer(name), part) for name, part in converted.items()])
         raise ValueError("the model is not one class with fields; use set")
     except (TypeError, ValueError) as error:
@@ -108,41 +110,75 @@ def _assign(model: Any, given: dict[str, Any]) -> list[dict[str, Any]]:
 
 
 def _convert(model: Any, members: dict[str, Any]) -> dict[str, Any]:
-    """The stored form of members that have the types of their fields, or the JSON forms of those."""
+    """The stored form of members that have the types of their fields, or the JSON forms of those.
+
+    Validation ignores unknown names and adds defaults, at any depth and for many kinds of types. So no
+    type is examined here. Instead, the result must show that neither has happened: each member is either
+    unchanged, or has the shape of its own dump.
+    """
     if is_pydantic(model):
-        value = load(model, members)
+        value = model.model_validate(members, strict=False, **_accept_names())
     else:
         value = load(model, snapshot(members))
-        if difference := find_difference(members, value, "the value", is_input=True):
-            raise ValueError(difference)
-    for name, part in (list_parts(value) or {}).items():
-        _check_variants(members.get(name), part, f"the update.{name}")
     converted: dict[str, Any] = decode_json(encode_model(model, value), keeps_digits=True)
+    if not isinstance(converted, dict) or not converted.keys() <= members.keys():
+        raise ValueError("the model would store other members than those of the update; use set")
+    parts = list_parts(value) or {}
+    for name, given in members.items():
+        path = f"the update.{name}"
+        if name in parts and not find_difference(given, parts[name], path):
+            continue
+        if name not in converted:
+            raise ValueError(f"{path} would be lost")
+        pairs = _list_dumps(value, name, given, converted[name])
+        if all(problems := [_compare_shapes(*pair, path) for pair in pairs]):
+            raise ValueError(
+                f"{problems[0]}. A nested value replaces the old one, so pass all its fields or an instance, "
+                "or use patch"
+            )
     return converted
 
 
-def _check_variants(given: Any, value: Any, path: str) -> None:
-    """Validation can choose another variant of a union than the one whose fields `_respell` has found."""
-    if not isinstance(given, dict | list | tuple):
-        return
-    value = _unwrap(value)
-    model: Any = type(value)
-    if isinstance(given, dict) and has_fields(model):
-        _check_complete(model, given, path)
-        if not _keeps_extras(model) and (unknown := given.keys() - list_fields(model).keys()):
-            raise ValueError(f"{path} has {min(unknown)!r}, which is not a field of {model.__name__}")
-    if isinstance(value, tuple) and len(given) < len(getattr(model, "_fields", ())):
-        raise ValueError(f"{path} replaces a whole {model.__name__}: pass all its fields or an instance")
-    parts = list_parts(value) or {}
-    if isinstance(given, dict) and isinstance(value, Mapping) and given.keys() != parts.keys():
-        # Validation has converted the keys, which keeps their order.
-        parts = dict(zip(given, parts.values(), strict=False))
-    for name, part in (list_parts(given) or {}).items():
-        _check_variants(part, parts.get(name), f"{path}.{name}")
+@cache
+def _accept_names() -> dict[str, bool]:
+    """Before pydantic 2.11, a nested field with an alias is read only by that alias."""
+    parameters = signature(sys.modules["pydantic"].BaseModel.model_validate).parameters
+    return {"by_name": True} if "by_name" in parameters else {}
 
 
-def _unwrap(value: Any) -> Any:
-    return _unwrap(value.root) if is_pydantic(type(value)) and value.__pydantic_root_model__ else value
+def _list_dumps(value: Any, name: str, given: Any, stored: Any) -> list[tuple[Any, Any]]:
+    """The JSON of a member before and after validation: with the names of the fields, and as it is stored."""
+    if not is_pydantic(model := type(value)):
+        return [(snapshot(given), stored)]
+    to_json = partial(
+        sys.modules["pydantic_core"].to_jsonable_python, round_trip=True, serialize_unknown=True
+    )
+    field = list_fields(model)[name].name if name in list_fields(model) else name
+    named = value.model_dump(mode="json", by_alias=False, round_trip=True).get(field)
+    return [(to_json(given, by_alias=False), named), (to_json(given, by_alias=True), stored)]
+
+
+def _compare_shapes(given: Any, result: Any, path: str) -> str | None:
+    """Describes the first difference of two JSON values other than in a scalar, which a model may convert."""
+    if not isinstance(given, dict | list) and not isinstance(result, dict | list):
+        return None
+    if isinstance(given, dict) and isinstance(result, dict):
+        if ignored := [name for name in given if name not in result]:
+            return f"{path} has {ignored[0]!r}, which is not among its fields {', '.join(result):.200}"
+        if added := [name for name in result if name not in given]:
+            return f"{path} lacks {', '.join(added)}"
+        pairs = [(part, result[name], f"{path}.{name}") for name, part in given.items()]
+    elif isinstance(given, list) and isinstance(result, list) and len(given) == len(result):
+        pairs = [(part, result[at], f"{path}[{at}]") for at, part in enumerate(given)]
+    else:
+        return f"{path} would be stored as {_describe(result)}, not as {_describe(given)}"
+    return next(filter(None, starmap(_compare_shapes, pairs)), None)
+
+
+def _describe(value: Any) -> str:
+    if isinstance(value, list):
+        return f"a list of {len(value)}"
+    return "a dict" if isinstance(value, dict) else "a single value"
 
 
 @lru_cache(maxsize=256)
@@ -160,51 +196,7 @@ def _restrict(model: Any, stored_names: frozenset[str]) -> Any:
     return pydantic.create_model(model.__name__, __base__=model, **unused)
 
 
-def _respell(kind: Any, value: Any, path: str) -> Any:
-    """Gives fields their stored names at every depth. A model would ignore any other name.
-
-    It refuses a dict that lacks a field of its model, whose stored value the default would replace.
-    """
-    problems = []
-    for choice in list_choices(kind) if isinstance(value, dict | list | tuple) else ():
-        origin, arguments = get_origin(choice), get_args(choice)
-        try:
-            if names := getattr(origin or choice, "_fields", None):
-                return _respell_tuple(choice, names, value, path)
-            if isinstance(value, dict):
-                if has_fields(choice):
-                    members = _respell_fields(choice, value, path)
-                    _check_complete(choice, members, path)
-                    return members
-                if isinstance(origin, type) and issubclass(origin, Mapping) and arguments:
-                    return {
-                        name: _respell(arguments[-1], part, f"{path}.{name}") for name, part in value.items()
-                    }
-            elif isinstance(origin, type) and issubclass(origin, Collection) and len(arguments) > 0:
-                is_fixed = origin is tuple and ... not in arguments and len(arguments) == len(value)
-                parts = [
-                    _respell(arguments[at if is_fixed else 0], part, f"{path}[{at}]")
-                    for at, part in enumerate(value)
-                ]
-                return parts if isinstance(value, list) else tuple(parts)
-        except ValueError as error:
-            problems.append(str(error))
-    if problems:
-        raise ValueError("; ".join(problems))
-    return value
-
-
-def _respell_tuple(model: Any, names: tuple[str, ...], value: Any, path: str) -> Any:
-    if isinstance(value, dict) or len(value) != len(names):
-        raise ValueError(
-            f"{path} replaces a whole {model.__name__}: pass all its fields as a list, or an instance"
-        )
-    kinds = member_types(model)
-    parts = [_respell(kinds.get(name, Any), value[at], f"{path}.{name}") for at, name in enumerate(names)]
-    return value._make(parts) if hasattr(value, "_make") else parts
-
-
-def _respell_fields(model: Any, members: dict[str, Any], path: str) -> dict[str, Any]:
+def _to_stored_names(model: Any, members: dict[str, Any]) -> dict[str, Any]:
     fields, result = list_fields(model), {}
     names = {
         other: stored
@@ -215,23 +207,15 @@ def _respell_fields(model: Any, members: dict[str, Any], path: str) -> dict[str,
     for name, value in members.items():
         if name not in names and name in _list_computed(model):
             raise ValueError(
-                f"{path} has the computed field {name!r}, which is not stored; "
+                f"it has the computed field {name!r}, which is not stored; "
                 "model_dump(round_trip=True) omits it"
             )
         if name not in names and not _keeps_extras(model):
-            raise ValueError(f"{path} has {name!r}, which is not a field of {model.__name__}")
+            raise ValueError(f"it has {name!r}, which is not a field of {model.__name__}")
         if (stored := names.get(name, name)) in result:
-            raise ValueError(f"{path} has the field {fields[stored].name} under two names")
-        result[stored] = _respell(fields[stored].kind, value, f"{path}.{name}") if stored in fields else value
+            raise ValueError(f"it has the field {fields[stored].name} under two names")
+        result[stored] = value
     return result
-
-
-def _check_complete(model: Any, members: dict[str, Any], path: str) -> None:
-    if missing := _name_missing(model, members):
-        raise ValueError(
-            f"{path} replaces a whole {model.__name__}, but lacks {missing}: "
-            "pass all its fields or an instance, or use patch"
-        )
 
 
 def _name_missing(model: Any, members: dict[str, Any]) -> str:

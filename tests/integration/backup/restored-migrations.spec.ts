@@ -115,7 +115,18 @@ const recreate = async ({ client }: World, name: string): Promise<unknown> => {
   return client.keyspaces.create(name);
 };
 
+/** Cancels the restore of `a` as soon as it has begun to write. */
+async function cancelRestore(world: World, overwrite: boolean): Promise<void> {
+  await world.client.keyspace('a').delete('k');
+  const controller = new AbortController();
+  const onProgress = ({ rows }: { readonly rows: number }): void => void (rows > 0 && controller.abort());
+  const options = { rollback: false, overwrite, signal: controller.signal, onProgress };
+  await expect(world.restore('a', options)).rejects.toMatchObject({ code: 'HF_CANCELLED' });
+}
+
 it.each<[string, readonly number[], (world: World) => Promise<unknown>]>([
+  ['a restore of deleted rows is interrupted', [0, 2, 3], (world) => cancelRestore(world, false)],
+  ['a restore over rows is interrupted', [0, 2, 3], (world) => cancelRestore(world, true)],
   ['rows are overwritten', [0, 2, 3], (world) => world.restore('a', { rollback: false, overwrite: true })],
   [
     'a prefix is rolled back',

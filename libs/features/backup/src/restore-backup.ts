@@ -327,9 +327,9 @@ class RestoreRun {
     if (mode === 'rollback') return this.#staged(selection, to, target, mode, system);
     if (target.replication !== 'raft') return this.#inPlace(selection, target, 0);
     if (mode === 'overwrite') {
-      const revision = await this.#atOnce(selection, id);
+      const revision = await this.#atOnce(selection, target);
       if (revision === undefined) return this.#staged(selection, to, target, mode, system);
-      await this.#recordInPlace(target, revision);
+      await this.#recordWritten(target, revision);
       return revision;
     }
     // With a schema, a row could be refused after others have been written.
@@ -358,14 +358,21 @@ class RestoreRun {
   }
 
   /** The write has the id of the restore as its idempotency key, so that a later attempt does not undo what clients wrote after it. */
-  async #atOnce(selection: BackedUpRows, target: KeyspaceId): Promise<number | undefined> {
+  async #atOnce(selection: BackedUpRows, target: KeyspaceInfo): Promise<number | undefined> {
     const { signal } = this.#options;
     // An attempt that has begun to fill a staging keyspace is continued.
     if (this.#from?.into !== undefined) return undefined;
     if (this.#from === undefined) await this.#checkpoint(selection.keyspace.id, EMPTY_BYTES);
     const earlier = this.#from && (await this.#world.client.operation(this.#id, { signal }));
     if (earlier === undefined || earlier.refusal !== undefined)
-      return writeAtOnce(this.#world, selection, target, this.#id, { signal, onBlock: this.#count });
+      return writeAtOnce(
+        this.#world,
+        selection,
+        target.id as KeyspaceId,
+        this.#id,
+        { signal, onBlock: this.#count },
+        () => this.#record(target, 0),
+      );
     for await (const block of selectedBlocks(this.#world, selection, undefined, signal)) this.#count(block);
     return earlier.revision;
   }
@@ -379,13 +386,18 @@ class RestoreRun {
     if (target.replication !== 'raft') await mergeReplicas(world, target.id as KeyspaceId, signal);
     const onReached = (key: Uint8Array): Promise<void> =>
       this.#checkpoint(selection.keyspace.id, key, { into: target.id });
+    let hasRows = after !== undefined;
     if (after === undefined) {
       this.#discardProgress();
       // A damaged backup must be noticed before the first write.
-      for await (const _ of selectedRows(world, selection, signal)) throwIfAborted(signal);
+      for await (const _ of selectedRows(world, selection, signal)) {
+        throwIfAborted(signal);
+        hasRows = true;
+      }
       // After this, the keyspace can contain rows of this restore: without a checkpoint, a retry would refuse them.
       await onReached(EMPTY_BYTES);
     }
+    if (hasRows) await this.#record(target, 0);
     const revision = await writeRows(world, selection, target, {
       signal,
       flags,
@@ -402,20 +414,30 @@ class RestoreRun {
         cause: error,
       });
     });
-    await this.#recordInPlace(target, revision);
+    await this.#recordWritten(target, revision);
     await this.#checkpoint(selection.keyspace.id, EMPTY_BYTES, { into: target.id, isWritten: true });
     return revision;
   }
 
-  /** Lets migrations notice that rows are older than they expect. @param written the revision of the last write of this attempt; 0: none */
-  async #recordInPlace(target: KeyspaceInfo, written: number): Promise<void> {
+  /**
+   * Lets migrations notice that rows are older than they expect. A restore in place does so before its first write, because it can be
+   * interrupted, and again after its last one, because the doubts can have been resolved in between.
+   *
+   * @param written the revision of the last write of this attempt; 0: none
+   */
+  async #record(target: KeyspaceInfo, written: number): Promise<void> {
     // No statement changes the rows of a leaderless keyspace.
-    if (this.rows === 0 || target.replication !== 'raft') return;
+    if (target.replication !== 'raft') return;
     const { client, clock } = this.#world;
     const revision = written || revisionAt(clock.wallMs());
     await retrying(this.#world, this.#options.signal, (options) =>
       client.keyspaceAdmin.recordRestore(target, revision, options),
-    ).catch((cause: unknown) => {
+    );
+  }
+
+  async #recordWritten(target: KeyspaceInfo, written: number): Promise<void> {
+    if (this.rows === 0) return;
+    await this.#record(target, written).catch((cause: unknown) => {
       if (!(cause instanceof HoldfastError)) throw cause;
       const detail = `${target.name} has the rows, but the restore is not recorded: resume it`;
       throw new HoldfastError(cause.code, { detail, outcome: 'unknown', cause });

@@ -75,6 +75,7 @@ export async function writeRows(
  * Overwrites rows of a strong keyspace with a single log entry, which is atomic without a staging keyspace.
  *
  * @param idempotencyKey the same for all attempts of a restore
+ * @param beforeWrite awaited if there are rows, and they are few enough
  * @returns the revision of the write, 0 without rows; undefined, with nothing written, if the rows are too large or belong to
  * several ranges, or if the keyspace has a unique index
  */
@@ -84,6 +85,7 @@ export async function writeAtOnce(
   keyspace: KeyspaceId,
   idempotencyKey: string,
   { signal, onBlock }: Pick<WriteRowsOptions, 'signal' | 'onBlock'>,
+  beforeWrite: () => Promise<void>,
 ): Promise<number | undefined> {
   const blocks: SelectedBlock[] = [];
   let bytes = 0;
@@ -93,6 +95,7 @@ export async function writeAtOnce(
     if (bytes > BLOCK_BYTES) return undefined;
   }
   if (blocks.length === 0) return 0;
+  await beforeWrite();
   const operation = {
     kind: OpKind.restoreRows,
     keyspace,

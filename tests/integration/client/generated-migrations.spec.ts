@@ -222,6 +222,39 @@ function isWritable(fields: Fields, value: Document): boolean {
   }
 }
 
+it('keeps what either version has written to a renamed field', async () => {
+  const [files, options] = [{} as Record<string, string>, { keyspace: 'renames' }];
+  const text = z.string().nullish();
+  const [Old, Next] = [z.object({ title: text }), z.object({ subject: text })];
+  const generate = async (own: z.ZodObject, rename: { subject: string; to: string }[]): Promise<void> => {
+    const generated = await compareDeclaration(db, { notes: { model: own } }, files, { ...options, rename });
+    for (const file of generated.files) files[file.name] = file.text;
+    await migrate(db, files, options);
+  };
+  const [old, next] = [Old, Next].map((own) => db.keyspace<Document>('notes', model(own)));
+  const changes: Record<string, [expected: Document, write: (key: string) => Promise<unknown>]> = {
+    'new-patch': [{}, (key) => next.patch(key, [{ op: 'remove', path: '/subject' }])],
+    'new-set': [{ subject: null }, (key) => next.set(key, { subject: null })],
+    'new-update': [{ subject: 'b' }, (key) => next.update(key, { subject: 'b' })],
+    'old-patch': [{}, (key) => old.patch(key, [{ op: 'remove', path: '/title' }])],
+    'old-set': [{ subject: 'b' }, (key) => old.set(key, { title: 'b' })],
+    'old-sql': [{ subject: null }, (key) => db.query('UPDATE notes SET title = NULL WHERE _key = $1', [key])],
+    'old-then-new': [
+      { subject: null },
+      (key) => old.set(key, { title: 'b' }).then(() => next.update(key, { subject: null })),
+    ],
+    'old-update': [{ subject: 'b' }, (key) => old.update(key, { title: 'b' })],
+    unchanged: [{ subject: 'a' }, () => Promise.resolve()],
+  };
+  await generate(Old, []);
+  for (const key of Object.keys(changes)) await old.set(key, { title: 'a' });
+  await generate(Next, [{ subject: 'notes.title', to: 'subject' }]);
+  for (const [key, [, write]] of Object.entries(changes)) await write(key);
+  await migrate(db, files, { ...options, onRequest: true });
+  const rows = await Array.fromAsync(db.keyspace('notes').scan(), ({ key, value }) => [key, value]);
+  expect(rows).toEqual(Object.entries(changes).map(([key, [expected]]) => [key, expected]));
+});
+
 it(
   'refuses no write of a running version, and leaves rows that fit the model',
   () => fc.assert(fc.asyncProperty(fc.noShrink(fc.nat()), evolve), { numRuns: scaled(12) }),

@@ -129,10 +129,13 @@ describe('drops', () => {
     expect(change(withSchema(old), withSchema(next)).questions).toEqual([
       { subject: 'users.a', candidates: ['b'] },
     ]);
-    const copy = 'UPDATE users SET b = a WHERE b IS MISSING AND a IS NOT MISSING;';
+    const copy = 'UPDATE users SET b = a, a_copied = a WHERE a IS NOT MISSING AND {v: b} = {v: a_copied};';
+    const removals = ['a', 'a_copied'].map(
+      (name) => `UPDATE users REMOVE ${name} WHERE ${name} IS NOT MISSING;`,
+    );
     expect(evolve(old, next, { rename: { 'users.a': 'b' } })).toEqual([
       [setSchema(2), copy],
-      [ON_REQUEST, copy, 'UPDATE users REMOVE a WHERE a IS NOT MISSING;', setSchema(3)],
+      [ON_REQUEST, copy, ...removals, setSchema(3)],
     ]);
   });
 });

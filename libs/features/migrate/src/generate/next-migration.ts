@@ -9,7 +9,7 @@ import {
   type Settings,
 } from './keyspace-state.ts';
 import { formatGap, listRowChanges } from './row-changes.ts';
-import { Shapes } from './schema-shape.ts';
+import { addMember, Shapes } from './schema-shape.ts';
 import { formatName, formatValue } from './sql-text.ts';
 
 /** A lower value of these settings can refuse writes. Their value 0 means no limit. */
@@ -255,14 +255,15 @@ class Draft {
       return;
     }
     const [a, b] = [shapes.parse(old), shapes.parse(next)];
-    const { backfills, removals } = listRowChanges(keyspace, [a, b], shapes, this.answers);
+    const { backfills, removals, temporary } = listRowChanges(keyspace, [a, b], shapes, this.answers);
     if (shapes.includes(b, a, true)) {
       // The only gaps can be those of recursive parts, which the comparison of the whole has cleared.
       const statements = backfills.filter((line) => line.startsWith('UPDATE'));
       first.push(final, ...statements);
       second.push(...statements);
     } else {
-      first.push({ keyspace, schema: shapes.format(shapes.widen(a, b)) }, ...backfills);
+      const between = temporary.reduce((shape, added) => addMember(shape, ...added), shapes.widen(a, b));
+      first.push({ keyspace, schema: shapes.format(between) }, ...backfills);
       second.push(...backfills, ...removals, final);
     }
   }

@@ -8,6 +8,8 @@ export interface RowChanges {
   readonly backfills: string[];
   /** They run when the old version has stopped. */
   readonly removals: string[];
+  /** The fields that exist only between the two migrations, with their rules. */
+  readonly temporary: (readonly [path: readonly string[], shape: Shape])[];
 }
 
 /** A comment that keeps `migrate` from running the file, until the user has replaced it. */
@@ -22,11 +24,29 @@ export function listRowChanges(
   shapes: Shapes,
   answers: Answers,
 ): RowChanges {
-  const changes: RowChanges = { backfills: [], removals: [] };
+  const changes: RowChanges = { backfills: [], removals: [], temporary: [] };
   const table = formatName(keyspace);
   const field = (path: readonly string[]): string => formatField(keyspace, path);
   const subject = (path: readonly string[]): string => [keyspace, ...path].map(formatName).join('.');
   const gap = (task: string): number => changes.backfills.push(formatGap(task));
+  const remove = (path: readonly string[]): number =>
+    changes.removals.push(`UPDATE ${table} REMOVE ${field(path)} WHERE ${field(path)} IS NOT MISSING;`);
+
+  /**
+   * Both versions write until the second migration, so the old and the new field can differ either way. A third field keeps the value
+   * that was copied: while the new field still equals it, the old field is the one to follow.
+   */
+  function copy([from, to, copied]: readonly string[], isOptional: boolean): void {
+    // Unlike the values themselves, these objects can be compared if a value is null or missing.
+    const isUntouched = `{v: ${to}} = {v: ${copied}}`;
+    changes.backfills.push(
+      `UPDATE ${table} SET ${to} = ${from}, ${copied} = ${from} WHERE ${from} IS NOT MISSING AND ${isUntouched};`,
+    );
+    if (isOptional)
+      changes.backfills.push(
+        `UPDATE ${table} REMOVE ${to}, ${copied} WHERE ${from} IS MISSING AND ${copied} IS NOT MISSING AND ${isUntouched};`,
+      );
+  }
 
   function compare(old: Shape, next: Shape, path: readonly string[]): void {
     const [a, b] = [shapes.findOnly(old, 'object'), shapes.findOnly(next, 'object')];
@@ -49,30 +69,37 @@ export function listRowChanges(
       const path = [...parent, name];
       const target = answers.ask(subject(path), [...added]);
       if (target !== undefined && added.delete(target)) sources.set(target, name);
-      changes.removals.push(`UPDATE ${table} REMOVE ${field(path)} WHERE ${field(path)} IS NOT MISSING;`);
+      remove(path);
     }
     for (const [name, shape] of after) {
       const [path, source] = [[...parent, name], sources.get(name)];
-      const fill = (value: string, condition: string): number =>
-        changes.backfills.push(
-          `UPDATE ${table} SET ${field(path)} = ${value} WHERE ${field(path)} IS MISSING${condition};`,
-        );
+      const filled = [path];
       const old = findMember(a, source ?? name);
       if (source !== undefined) {
         const from = [...parent, source];
-        if (shapes.includes(shape, old ?? {})) fill(field(from), ` AND ${field(from)} IS NOT MISSING`);
-        else gap(`Convert ${subject(from)} to ${subject(path)} in the rows that lack the new field.`);
+        if (shapes.includes(shape, old ?? {})) {
+          let spare = `${source}_copied`;
+          while (before.has(spare) || after.has(spare)) spare += '_';
+          const copied = [...parent, spare];
+          copy([from, path, copied].map(field), !wasRequired.has(source));
+          remove(copied);
+          changes.temporary.push([copied, shape]);
+          filled.push(copied);
+        } else {
+          gap(
+            `Convert ${subject(from)} to ${subject(path)}. Until the old version has stopped, it can change the former.`,
+          );
+        }
       } else if (old !== undefined) {
         compare(old, shape, path);
       }
       const becomesRequired = isRequired.has(name) && !wasRequired.has(source ?? name);
       // A query does not know the defaults of a model, so it would overlook the rows without an optional field.
       const needsDefault = becomesRequired || (added.has(name) && shape['default'] !== null);
-      if (needsDefault && 'default' in shape) fill(formatValue(shape['default']), within);
-      else if (becomesRequired)
-        gap(
-          `Give ${subject(path)} a value: UPDATE ${table} SET ${field(path)} = … WHERE ${field(path)} IS MISSING${within};`,
-        );
+      const fill = (value: string): string =>
+        `UPDATE ${table} SET ${filled.map((one) => `${field(one)} = ${value}`).join(', ')} WHERE ${field(path)} IS MISSING${within};`;
+      if (needsDefault && 'default' in shape) changes.backfills.push(fill(formatValue(shape['default'])));
+      else if (becomesRequired) gap(`Give ${subject(path)} a value: ${fill('…')}`);
     }
   }
 

@@ -229,6 +229,16 @@ export function findMember(
   return additionalProperties?.anyOf?.length === 0 ? undefined : additionalProperties;
 }
 
+/** The shape that also allows a member at this path. */
+export function addMember(shape: Shape, [name, ...rest]: readonly string[], member: Shape): Shape {
+  const { anyOf, properties } = shape;
+  if (anyOf !== undefined)
+    return { ...shape, anyOf: anyOf.map((one) => addMember(one, [name, ...rest], member)) };
+  if (properties === undefined) return shape;
+  const added = rest.length === 0 ? member : addMember(properties[name], rest, member);
+  return { ...shape, properties: { ...properties, [name]: added } };
+}
+
 function mapSubschemas(schema: Members, convert: (part: unknown, step: string) => unknown): Shape {
   const mapAll = (keyword: string, parts: object): [string, unknown][] =>
     Object.entries(parts).map(([name, part]) => [name, convert(part, `${keyword}/${name}`)]);

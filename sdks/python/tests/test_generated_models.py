@@ -1,5 +1,6 @@
 """A write through a generated pydantic model reads back as it was written, or is refused."""
 
+import re
 import secrets
 from collections import Counter
 from collections.abc import Callable
@@ -166,8 +167,10 @@ def test_a_write_reads_back_as_it_was_written_or_is_refused() -> None:
                     changes = {each: getattr(value, each) for each in names}
                     dump = partial(value.model_dump, mode="json", include=names, by_alias=form != "dump")
                     write = partial(rows.update, key, changes if form == "fields" else dump())
-                    # The aliases of a nested model in a dump need not be those under which it is stored.
-                    is_readable &= form != "aliased dump" or "field_" not in repr(list(dump().values()))
+                    # The dump of a nested model can differ from its stored form in names and durations.
+                    is_readable &= form == "fields" or not re.search(
+                        "field_|P1Y", repr(list(dump().values()))
+                    )
                     wanted = stored.model_copy(update=changes)
                 else:
                     continue
@@ -187,4 +190,4 @@ def test_a_write_reads_back_as_it_was_written_or_is_refused() -> None:
                 with pytest.raises(HoldfastError, match="HF_BAD_REQUEST"):
                     rows.update(key, incomplete)
                 outcomes["incomplete", False] += 1
-    assert len(outcomes) == 9 and min(outcomes.values()) > 1, outcomes
+    assert len(outcomes) == 10 and min(outcomes.values()) > 1, outcomes

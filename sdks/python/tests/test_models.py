@@ -17,6 +17,7 @@ from pydantic import (
     AfterValidator,
     AliasChoices,
     BaseModel,
+    ByteSize,
     Field,
     PlainSerializer,
     PrivateAttr,
@@ -24,10 +25,12 @@ from pydantic import (
     SecretStr,
     ValidationInfo,
     computed_field,
+    field_serializer,
     field_validator,
     model_serializer,
     model_validator,
 )
+from pydantic.alias_generators import to_camel
 from support import PATIENCE_MS
 from typing_extensions import TypedDict
 
@@ -123,12 +126,14 @@ def test_an_update_assigns_fields_as_the_model_reads_them(store: tuple[Client, s
     plain.set(
         "a", {"name": "a", "limit": 5, "fee": 1, "address": {"city": "Bern", "zip": "3000"}, "other": 1}
     )
-    address = {"city": "Bern", "zip_code": None}
+    address = {"city": "Bern", "zip": None}
     plans.update("a", {"name": " b ", "limit": None, "price": "2.5", "address": address})
     stored = {"name": "b", "limit": None, "cost": 2.5, "address": {"city": "Bern", "zip": None}, "other": 1}
     assert [row.value for row in plain.scan()] == [stored]
 
-    plans.update("a", Plan.model_validate({"name": "c", "cost": "0.25"}).model_dump(mode="json"))
+    plans.update(
+        "a", Plan.model_validate({"name": "c", "cost": "0.25"}).model_dump(mode="json", by_alias=True)
+    )
     text = f"SELECT SUM(cost) AS cost, MAX(term) AS term FROM {name}"
     assert db.query(text).all() == [{"cost": 0.25, "term": "P400D"}]
 
@@ -155,7 +160,7 @@ def test_a_write_that_would_read_back_differently_is_refused(store: tuple[Client
         (lambda: plans.update("a", {"limt": 1}), "not a field of Plan"),
         (
             lambda: plans.update("a", {"address": {"city": "x", "zp": "1"}}),
-            "'zp', which is not among its fields",
+            "'zp', but would be stored with city, zip",
         ),
         (lambda: plans.update("a", {"price": 1, "cost": 2}), "two names"),
         (lambda: plans.update("b", {"limit": 1}, create=True), "lacks name, price"),
@@ -213,7 +218,7 @@ def test_fields_that_depend_on_each_other_are_updated_together(store: tuple[Clie
     for changes in ({"low": 7}, {"high": 6}):
         with pytest.raises(HoldfastError, match="pass all of them"):
             inner.update("inner", changes)
-        with pytest.raises(HoldfastError, match="Field required|bounds lacks high"):
+        with pytest.raises(HoldfastError, match=r"Field required|bounds lacks high"):
             outer.update("outer", {"bounds": changes})
     both = {"low": 7, "high": 8}
     inner.update("inner", both)
@@ -254,7 +259,8 @@ def test_a_nested_model_is_replaced_as_a_whole(store: tuple[Client, str], kind: 
     for part in ({"limit": 5}, {"kind": "card", "limit": 5}):
         for changes in ({"pay": part}, {"others": {"b": [part]}}):
             with pytest.raises(
-                HoldfastError, match=r"lacks (kind, )?last4.*or an instance, or use patch|using discriminator"
+                HoldfastError,
+                match=r"lacks (kind, )?last4.*an instance or all its fields|using discriminator",
             ):
                 users.update("a", changes)
     assert [row.value for row in users.scan()] == [user]
@@ -287,12 +293,13 @@ def test_a_nested_typed_dict_or_named_tuple_is_replaced_as_a_whole(store: tuple[
         {"at": {"x": 2}},
     ]
     for changes in refused:
-        with pytest.raises(HoldfastError, match=r"pass all its fields"):
+        with pytest.raises(HoldfastError, match=r"all its fields"):
             marks.update("a", changes)
     assert [row.value for row in marks.scan()] == [mark]
     changed = marks.update("a", {"label": {"size": 2, "text": "new"}, "at": Point(2, 3)}, returning="new")
     assert changed.value == Mark(label={"size": 2, "text": "new"}, at=Point(2, 3))
-    assert marks.update("a", {"label": {"size": 3}}, returning="new").value.label == {"size": 3}
+    changed = marks.update("a", {"label": {"size": 3}}, returning="new")
+    assert changed.value == Mark(label={"size": 3}, at=Point(2, 3))
 
 
 def test_the_members_and_the_class_of_a_named_tuple_are_checked(store: tuple[Client, str]) -> None:
@@ -312,7 +319,7 @@ def test_the_members_and_the_class_of_a_named_tuple_are_checked(store: tuple[Cli
     entries.set("a", entry)
     part: Any = {"limit": 6}
     for pay in ({"card": part, "amount": 2}, [part, 2], Payment(part, 2), Refund(Card(limit=6), 2)):
-        with pytest.raises(HoldfastError, match=r"pass all its fields|read back as Payment"):
+        with pytest.raises(HoldfastError, match=r"all its fields|read back as Payment"):
             entries.update("a", {"pay": pay})
     with pytest.raises(HoldfastError, match="read back as Payment"):
         entries.set("a", Entry(pay=Refund(Card(limit=6), 2)))
@@ -327,7 +334,7 @@ def test_a_dict_needs_the_fields_of_the_variant_that_validation_chooses(store: t
         pay: dict[int, Annotated[Card | Limit, Field(union_mode="left_to_right")]]
 
     db, name = store
-    with pytest.raises(HoldfastError, match="pay.1 lacks kind, last4"):
+    with pytest.raises(HoldfastError, match=r"pay\.1 lacks kind, last4"):
         db.keyspace(name, User).update("a", {"pay": {"1": {"limit": 5}}})
 
 
@@ -351,7 +358,7 @@ def test_no_container_hides_an_incomplete_model(store: tuple[Client, str]) -> No
         {"named": MappingProxyType({"a": part})},
     ]
     for changes in hidden:
-        with pytest.raises(HoldfastError, match="pass all its fields"):
+        with pytest.raises(HoldfastError, match="all its fields"):
             wallets.update("a", changes)
     assert [row.value for row in wallets.scan()] == [Wallet(cards=[Read(last4="4242")])]
 
@@ -372,6 +379,73 @@ def test_an_update_is_refused_if_a_serializer_renames_its_fields(store: tuple[Cl
     rows.set("a", Packed(low=1, high=2))
     with pytest.raises(HoldfastError, match="other members than those of the update; use set"):
         rows.update("a", {"low": 3, "high": 4})
+
+
+def test_a_nested_value_that_validation_ignores_is_refused(store: tuple[Client, str]) -> None:
+    class Limits(BaseModel, alias_generator=to_camel):
+        per_day: int = 0
+
+    @dataclass
+    class Usage:
+        used: int = field(default=0, init=False)
+
+    class User(BaseModel):
+        limits: Limits = Limits()
+        usage: Usage | None = None
+
+    db, name = store
+    users = db.keyspace(name, User)
+    users.set("a", User())
+    for changes, reason in (
+        ({"limits": {"per_day": 5}}, "has 'per_day', but would be stored with perDay"),
+        ({"usage": {"used": 5}}, "usage.used would be stored as 0"),
+    ):
+        with pytest.raises(HoldfastError, match=reason):
+            users.update("a", changes)
+    users.update("a", {"limits": {"perDay": 5}})
+    assert [row.value.limits.per_day for row in users.scan()] == [5]
+
+
+def test_sql_finds_the_numbers_and_times_of_dataclasses_and_serializers(store: tuple[Client, str]) -> None:
+    @dataclass
+    class Price:
+        net_amount: Decimal
+        valid_from: datetime
+
+    class Offer(BaseModel, alias_generator=to_camel, populate_by_name=True):
+        price: Price
+        rounded: Annotated[Decimal, PlainSerializer(lambda amount: round(amount, 2))]
+        rates: Annotated[set[Decimal], PlainSerializer(sorted)]
+        text: Annotated[Decimal | None, PlainSerializer(lambda amount: f"{amount:.2f}", when_used="json")]
+
+    db, name = store
+    amount, at = Decimal("9.90"), datetime(2026, 3, 1, 12, tzinfo=timezone(timedelta(hours=2)))
+    db.keyspace(name, Offer).set(
+        "a", Offer(price=Price(amount, at), rounded=amount, rates={amount}, text=amount)
+    )
+    price = {"netAmount": 9.9, "validFrom": "2026-03-01T10:00:00.000000Z"}
+    stored = {"price": price, "rounded": 9.9, "rates": [9.9], "text": "9.90"}
+    assert [row.value for row in db.keyspace(name).scan()] == [stored]
+
+
+def test_an_update_needs_only_the_fields_that_its_code_reads(store: tuple[Client, str]) -> None:
+    class Secret(BaseModel):
+        number: str
+        is_masked: bool
+        size: ByteSize | None = None
+
+        @field_serializer("number")
+        def mask(self, number: str) -> str:
+            return number[-4:] if self.is_masked else number
+
+    db, name = store
+    rows = db.keyspace(name, Secret)
+    rows.set("a", Secret(number="4242", is_masked=True))
+    with pytest.raises(HoldfastError, match="reads is_masked, so pass that field too"):
+        rows.update("a", {"number": "12345678"})
+    rows.update("a", {"number": "5678", "is_masked": True})
+    changed = rows.update("a", {"size": "1KB"}, returning="new")
+    assert changed.value == Secret(number="5678", is_masked=True, size=ByteSize(1000))
 
 
 def test_a_generated_default_is_stored_or_the_write_is_refused(store: tuple[Client, str]) -> None:
@@ -447,6 +521,8 @@ def test_an_update_converts_the_fields_of_a_dataclass(store: tuple[Client, str])
     at = datetime(2026, 10, 25, 2, 30, tzinfo=ZoneInfo("Europe/Zurich"), fold=1)
     bookings.set("a", Booking(at, Decimal(1)))
     bookings.update("a", {"price": "2.5", "seats": None})
+    with pytest.raises(HoldfastError, match="at would be stored as"):
+        bookings.update("a", {"at": "2026-03-01T12:00:00"})
     stored = {"at": "2026-10-25T01:30:00.000000Z", "price": 2.5, "seats": None}
     assert [row.value for row in db.keyspace(name).scan()] == [stored]
 

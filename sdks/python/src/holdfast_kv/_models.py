@@ -99,7 +99,9 @@ def _restore(written: Any, original: Any) -> Any:
             return _restore(written, original.root)
         return _restore_fields(written, original) if isinstance(written, dict) else written
     if dataclasses.is_dataclass(original) and not isinstance(original, type) and isinstance(written, dict):
-        return {name: _restore(part, getattr(original, name, None)) for name, part in written.items()}
+        return dict(
+            zip(written, map(_restore, written.values(), _pair_members(written, original)), strict=True)
+        )
     if isinstance(written, dict) and isinstance(original, Mapping) and len(written) == len(original):
         return dict(zip(written, map(_restore, written.values(), original.values()), strict=True))
     if isinstance(written, list) and isinstance(original, Collection) and len(written) == len(original):
@@ -116,9 +118,10 @@ def _restore_fields(written: dict[str, Any], model: Any) -> dict[str, Any]:
     fields = {
         field.serialization_alias or name: (
             stored_name(name, field.validation_alias),
-            None if _has_own_form(model, name, field) else getattr(model, name, None),
+            _find_original(model, name, field),
         )
         for name, field in type(model).model_fields.items()
+        if (field.serialization_alias or name) in written
     }
     restored = {}
     for name, part in written.items():
@@ -127,15 +130,31 @@ def _restore_fields(written: dict[str, Any], model: Any) -> dict[str, Any]:
     return restored
 
 
-def _has_own_form(model: Any, name: str, field: Any) -> bool:
-    """The result of a serializer can equal the default form, and must be kept then too."""
-    if field.annotation not in (Decimal, datetime, timedelta):
-        return False
+def _find_original(model: Any, name: str, field: Any) -> Any:
+    """The value of a field, or what its own serializer makes of it. None if its JSON must be kept as it is."""
     methods = type(model).__pydantic_decorators__.field_serializers.values()
-    plain = sys.modules["pydantic"].PlainSerializer
-    return any(name in method.info.fields for method in methods) or any(
-        isinstance(part, plain) for part in field.metadata
-    )
+    serializers = [method.info for method in methods if {name, "*"} & set(method.info.fields)]
+    serializers += [part for part in field.metadata if hasattr(part, "when_used")]
+    value = vars(model).get(name)
+    if not serializers:
+        return value
+    if serializers[-1].when_used.startswith("json"):
+        # Its result can equal the default form for some values, and must have one type for all of them.
+        return None if isinstance(value, Decimal | datetime | timedelta) else value
+    result = model.model_dump(include={name}, by_alias=False, round_trip=True)
+    return result.get(name) if isinstance(result, dict) else None
+
+
+def _pair_members(written: dict[str, Any], instance: Any) -> list[Any]:
+    """The values of a dataclass for the members of its dump, which has their order but maybe aliases."""
+    members = dump(instance)
+    if len(members) == len(written):
+        return list(members.values())
+    if not written.keys() <= members.keys():
+        raise TypeError(
+            f"{type(instance).__name__} has aliases and excluded fields; make it a pydantic model"
+        )
+    return [members[name] for name in written]
 
 
 def stored_name(name: str, alias: Any) -> str:

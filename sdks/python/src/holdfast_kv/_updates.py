@@ -6,9 +6,13 @@ It never merges into a nested model, because the client does not know what is st
 """
 
 import sys
-from collections.abc import Mapping, Sequence
-from functools import cache, lru_cache, partial
-from inspect import signature
+from collections import Counter, deque
+from collections.abc import Hashable, Iterable, Mapping, Sequence, Set
+from contextlib import suppress
+from datetime import datetime
+from decimal import Decimal
+from enum import Enum
+from functools import lru_cache
 from itertools import starmap
 from types import UnionType
 from typing import Any, Literal, TypeAlias, TypedDict, Union, cast, get_args, get_origin
@@ -23,10 +27,12 @@ from ._model_fields import (
     list_fields,
     list_parts,
 )
-from ._models import is_pydantic, load
+from ._models import dump, format_time, is_pydantic, load
 
 # The name of a step of a transaction, and its body.
 Patch: TypeAlias = tuple[Literal["merge", "patch"], bytes]
+# The validators of the types in these modules take `info`, but know nothing of the models that use them.
+_TYPE_LIBRARIES = ("pydantic.types", "pydantic_extra_types.")
 
 
 def encode_update(codec: Codec[Any], members: dict[str, Any], creates: bool | None) -> Patch:
@@ -113,13 +119,9 @@ def _convert(model: Any, members: dict[str, Any]) -> dict[str, Any]:
     """The stored form of members that have the types of their fields, or the JSON forms of those.
 
     Validation ignores unknown names and adds defaults, at any depth and for many kinds of types. So no
-    type is examined here. Instead, the result must show that neither has happened: each member is either
-    unchanged, or has the shape of its own dump.
+    type is examined here. Instead, each member must equal what will be read back, or what will be stored.
     """
-    if is_pydantic(model):
-        value = model.model_validate(members, strict=False, **_accept_names())
-    else:
-        value = load(model, snapshot(members))
+    value = load(model, members if is_pydantic(model) else snapshot(members))
     converted: dict[str, Any] = decode_json(encode_model(model, value), keeps_digits=True)
     if not isinstance(converted, dict) or not converted.keys() <= members.keys():
         raise ValueError("the model would store other members than those of the update; use set")
@@ -130,55 +132,54 @@ def _convert(model: Any, members: dict[str, Any]) -> dict[str, Any]:
             continue
         if name not in converted:
             raise ValueError(f"{path} would be lost")
-        pairs = _list_dumps(value, name, given, converted[name])
-        if all(problems := [_compare_shapes(*pair, path) for pair in pairs]):
+        is_single = isinstance(given, str | bytes) or not isinstance(given, Iterable)
+        if is_pydantic(model) and is_single and not isinstance(converted[name], dict | list):
+            # The validators of a field may normalize its value, as they do in a constructor.
+            continue
+        if change := _describe_change(given, converted[name], path):
             raise ValueError(
-                f"{problems[0]}. A nested value replaces the old one, so pass all its fields or an instance, "
-                "or use patch"
+                f"{change}. A value replaces the old one as it is, so pass an instance or all its fields by "
+                "their stored names, or use patch"
             )
     return converted
 
 
-@cache
-def _accept_names() -> dict[str, bool]:
-    """Before pydantic 2.11, a nested field with an alias is read only by that alias."""
-    parameters = signature(sys.modules["pydantic"].BaseModel.model_validate).parameters
-    return {"by_name": True} if "by_name" in parameters else {}
+def _normalize(value: Any) -> Hashable:
+    """Makes a value and its JSON forms equal. The order of elements is ignored, because a set has none."""
+    if isinstance(value, Mapping):
+        return frozenset((_normalize(name), _normalize(part)) for name, part in value.items())
+    if isinstance(value, list | tuple | Set | deque):
+        return "elements", frozenset(Counter(map(_normalize, value)).items())
+    if value is None or isinstance(value, bool):
+        return "literal", value
+    if isinstance(value, Enum) or not isinstance(value, str | int | float | Decimal):
+        try:
+            return _normalize(dump(value))
+        except TypeError:
+            return str(value)
+    with suppress(ArithmeticError):
+        if (number := Decimal(str(value))).is_finite():
+            return number
+    with suppress(ValueError, OverflowError):
+        return format_time(datetime.fromisoformat(str(value)))
+    return value
 
 
-def _list_dumps(value: Any, name: str, given: Any, stored: Any) -> list[tuple[Any, Any]]:
-    """The JSON of a member before and after validation: with the names of the fields, and as it is stored."""
-    if not is_pydantic(model := type(value)):
-        return [(snapshot(given), stored)]
-    to_json = partial(
-        sys.modules["pydantic_core"].to_jsonable_python, round_trip=True, serialize_unknown=True
-    )
-    field = list_fields(model)[name].name if name in list_fields(model) else name
-    named = value.model_dump(mode="json", by_alias=False, round_trip=True).get(field)
-    return [(to_json(given, by_alias=False), named), (to_json(given, by_alias=True), stored)]
-
-
-def _compare_shapes(given: Any, result: Any, path: str) -> str | None:
-    """Describes the first difference of two JSON values other than in a scalar, which a model may convert."""
-    if not isinstance(given, dict | list) and not isinstance(result, dict | list):
+def _describe_change(given: Any, stored: Any, path: str) -> str | None:
+    """Names the innermost part of a value that differs from its stored form."""
+    if _normalize(given) == _normalize(stored):
         return None
-    if isinstance(given, dict) and isinstance(result, dict):
-        if ignored := [name for name in given if name not in result]:
-            return f"{path} has {ignored[0]!r}, which is not among its fields {', '.join(result):.200}"
-        if added := [name for name in result if name not in given]:
-            return f"{path} lacks {', '.join(added)}"
-        pairs = [(part, result[name], f"{path}.{name}") for name, part in given.items()]
-    elif isinstance(given, list) and isinstance(result, list) and len(given) == len(result):
-        pairs = [(part, result[at], f"{path}[{at}]") for at, part in enumerate(given)]
-    else:
-        return f"{path} would be stored as {_describe(result)}, not as {_describe(given)}"
-    return next(filter(None, starmap(_compare_shapes, pairs)), None)
-
-
-def _describe(value: Any) -> str:
-    if isinstance(value, list):
-        return f"a list of {len(value)}"
-    return "a dict" if isinstance(value, dict) else "a single value"
+    pairs = []
+    if isinstance(given, Mapping) and isinstance(stored, dict):
+        members = {str(name): part for name, part in given.items()}
+        if ignored := [name for name in members if name not in stored]:
+            return f"{path} has {ignored[0]!r}, but would be stored with {', '.join(stored):.200}"
+        if added := [name for name in stored if name not in members]:
+            return f"{path} lacks {', '.join(added):.200}"
+        pairs = [(part, stored[name], f"{path}.{name}") for name, part in members.items()]
+    elif isinstance(given, list | tuple) and isinstance(stored, list) and len(given) == len(stored):
+        pairs = [(part, stored[at], f"{path}[{at}]") for at, part in enumerate(given)]
+    return next(filter(None, starmap(_describe_change, pairs)), f"{path} would be stored as {stored!r:.80}")
 
 
 @lru_cache(maxsize=256)
@@ -193,7 +194,16 @@ def _restrict(model: Any, stored_names: frozenset[str]) -> Any:
         for stored, field in fields.items()
         if stored not in stored_names
     }
-    return pydantic.create_model(model.__name__, __base__=model, **unused)
+
+    def get_attribute(self: Any, name: str) -> Any:
+        if name in unused:
+            raise ValueError(f"the code of {model.__name__} reads {name}, so pass that field too")
+        return object.__getattribute__(self, name)
+
+    restricted = pydantic.create_model(model.__name__, __base__=model, **unused)
+    # A serializer of a field gets the whole instance, and must not take a placeholder for a stored value.
+    restricted.__getattribute__ = get_attribute
+    return restricted
 
 
 def _to_stored_names(model: Any, members: dict[str, Any]) -> dict[str, Any]:
@@ -243,7 +253,7 @@ def _has_model_code(model: Any) -> bool:
         return True
     # pydantic adds a `model_post_init` of its own to a model with private attributes.
     hooks = [vars(base).get(name) for base in model.__mro__[:-1] for name in ("__init__", "model_post_init")]
-    if any(hook and not hook.__module__.startswith(("pydantic.", "typing")) for hook in hooks):
+    if any(hook and not hook.__module__.startswith(("pydantic.", "sqlmodel.", "typing")) for hook in hooks):
         return True
     return _reads_other_fields(model)
 
@@ -258,7 +268,10 @@ def _reads_other_fields(model: Any) -> bool:
     pending: list[Any] = [root["schema"] if definitions else root]
     while pending:
         match pending.pop():
-            case {"type": "with-info"} | {"default_factory_takes_data": True}:
+            case {"type": "with-info", "function": function}:
+                if not str(getattr(function, "__module__", "")).startswith(_TYPE_LIBRARIES):
+                    return True
+            case {"default_factory_takes_data": True}:
                 return True
             case {"type": "model", "cls": nested} if nested is not model:
                 # The validators of a nested model see only the fields of that model.

@@ -163,6 +163,16 @@ it('says why it refuses a write', async () => {
   expect((await plans.get('kept'))?.value.address).toEqual(PLAN.address);
 });
 
+it('removes an optional field of a refined model', async () => {
+  const Span = z
+    .object({ from: z.int(), to: z.int().optional() })
+    .refine(({ from, to = from }) => from <= to);
+  const spans = db.keyspace<Record<string, unknown>>('default', model(Span));
+  await spans.set('span', { from: 1, to: 2 });
+  await spans.update('span', { from: 3, to: null });
+  expect((await spans.get('span'))?.value).toEqual({ from: 3 });
+});
+
 const Card = z.object({ kind: z.literal('card'), limit: z.int(), last4: z.string().optional() });
 const Bank = z.object({ kind: z.literal('bank') });
 const same = (card: unknown): unknown => card;

@@ -90,11 +90,15 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
   }
 
   function assign(object: ZodSchema, changes: Members): readonly Assignment[] {
+    const removes = (name: string): boolean => {
+      const field = findField(object, name);
+      return changes[name] === null && field !== undefined && !keeps(field, null) && keeps(field, undefined);
+    };
     if ((object.def?.checks?.length ?? 0) > 0) {
       // A check would not see the stored fields that the changes leave out.
       if (listFields(object).some((name) => changes[name] === undefined))
         throw badRequest('the model checks the fields of the value together: pass all of them, or use set');
-      encode(object, changes, '');
+      encode(object, Object.fromEntries(Object.entries(changes).filter(([name]) => !removes(name))), '');
     }
     return Object.entries(changes).flatMap(([name, value]): readonly Assignment[] => {
       const path = toPointer('', name);
@@ -102,7 +106,7 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
       if (value === undefined) return [];
       if (field === undefined) throw badRequest(`the model has no field ${path}`);
       // By itself, `remove` fails if there is no such member.
-      if (value === null && !keeps(field, null) && keeps(field, undefined))
+      if (removes(name))
         return [
           { op: 'add', path, value },
           { op: 'remove', path },

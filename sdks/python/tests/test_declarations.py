@@ -10,13 +10,15 @@ from collections.abc import Iterator
 from datetime import UTC, datetime
 from decimal import Decimal
 from pathlib import Path
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
 import pytest
-from pydantic import AwareDatetime, BaseModel, Field
+from pydantic import AwareDatetime, BaseModel, Field, PlainSerializer
 from support import PATIENCE_MS, fails
 
-from holdfast_kv import Client, Declaration
+from holdfast_kv import JSON, Client, Declaration
+
+NEW_YEAR = datetime(2026, 1, 2, tzinfo=UTC)
 
 
 class Address(BaseModel):
@@ -36,8 +38,8 @@ class NextOrder(BaseModel):
     total: Decimal
     address: NextAddress | None = None
     fee: Decimal = Decimal("9.90")
-    due: AwareDatetime = datetime(2026, 1, 2, tzinfo=UTC)
-    token: str = Field(default_factory=secrets.token_hex)
+    due: AwareDatetime = NEW_YEAR
+    tags: list[str] = Field(default_factory=list)
 
 
 class Tree(BaseModel):
@@ -83,6 +85,22 @@ def test_has_the_schema_of_the_codec_and_backfills_defaults_in_its_form(db: Clie
             "due": "2026-01-02T00:00:00.000000Z",
         }
     ]
+
+
+def test_a_generated_default_is_a_gap_and_a_serializer_decides_the_type(db: Client, name: str) -> None:
+    class Paid(Order):
+        token: str = Field(default_factory=secrets.token_hex)
+        paid: Annotated[AwareDatetime, PlainSerializer(lambda at: int(at.timestamp()))] = NEW_YEAR
+        fee: Annotated[Decimal, PlainSerializer(str, return_type=str)] = Decimal(1)
+
+    records = f"{name}_records"
+    files = dict(db.migrations.compare({name: {"model": Order}}, {}, keyspace=records).files)
+    db.migrate(files, keyspace=records)
+    generated = db.migrations.compare({name: {"model": Paid}}, files, keyspace=records).files
+    lines = generated[f"0002_change_{name}.sql"].splitlines()[1:]
+    assert [line.split(":")[1] for line in lines] == [f"todo Give {name}.token a value"]
+    db.schemas.set(name, Paid)
+    db.keyspace(name, Paid).set("a", Paid(total=Decimal(1)))
 
 
 @pytest.mark.parametrize("declared", [Order, {"model": dict}, {"model": None}, {"modle": {}}])
@@ -141,7 +159,8 @@ def test_schema_types_prints_models_that_keep_the_documents(db: Client, name: st
     ]
     (tmp_path / "printed.py").write_bytes(subprocess.check_output(command, env=connection()))
 
-    order = {"total": 1.5, "address": None, "fee": 9.9, "due": "2026-01-02T00:00:00.000000Z"}
+    order: dict[str, Any] = {"address": None, "fee": 9.9, "due": "2026-01-02T00:00:00.000000Z"}
+    order["total"] = Decimal("12345678901234567.89")
     document = {"order": order, "children": [{"order": order, "children": [], "from": "a"}]}
     db.keyspace(name).set("a", document)
     copy = (
@@ -150,4 +169,6 @@ def test_schema_types_prints_models_that_keep_the_documents(db: Client, name: st
         f"rows = db.keyspace('{name}', printed.Tree); rows.set('b', rows.get('a').value)"
     )
     subprocess.run([sys.executable, "-c", copy], cwd=tmp_path, env=connection(), check=True)
-    assert [row.value for row in db.keyspace(name).scan()] == [document, document]
+    first, second = (JSON.encode(row.value) for row in db.keyspace(name).scan())
+    assert first.count(b"12345678901234567.89") == second.count(b"12345678901234567.89") == 2
+    assert JSON.decode(first) == JSON.decode(second)

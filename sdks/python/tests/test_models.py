@@ -17,6 +17,7 @@ from pydantic import (
     AfterValidator,
     AliasChoices,
     BaseModel,
+    BeforeValidator,
     ByteSize,
     Field,
     PlainSerializer,
@@ -358,12 +359,12 @@ def test_no_container_hides_an_incomplete_model(store: tuple[Client, str]) -> No
         {"named": MappingProxyType({"a": part})},
     ]
     for changes in hidden:
-        with pytest.raises(HoldfastError, match="all its fields"):
+        with pytest.raises(HoldfastError, match="HF_BAD_REQUEST"):
             wallets.update("a", changes)
     assert [row.value for row in wallets.scan()] == [Wallet(cards=[Read(last4="4242")])]
 
 
-def test_an_update_is_refused_if_a_serializer_renames_its_fields(store: tuple[Client, str]) -> None:
+def test_an_update_is_refused_if_the_model_converts_the_document(store: tuple[Client, str]) -> None:
     class Packed(Bounds):
         @model_serializer
         def pack(self) -> dict[str, list[int]]:
@@ -377,7 +378,7 @@ def test_an_update_is_refused_if_a_serializer_renames_its_fields(store: tuple[Cl
     db, name = store
     rows = db.keyspace(name, Packed)
     rows.set("a", Packed(low=1, high=2))
-    with pytest.raises(HoldfastError, match="other members than those of the update; use set"):
+    with pytest.raises(HoldfastError, match="prefer other stored members to those of its fields; use set"):
         rows.update("a", {"low": 3, "high": 4})
 
 
@@ -389,7 +390,12 @@ def test_a_nested_value_that_validation_ignores_is_refused(store: tuple[Client, 
     class Usage:
         used: int = field(default=0, init=False)
 
+    def complete(members: dict[str, int]) -> dict[str, int]:
+        members.setdefault("daily", 10)
+        return members
+
     class User(BaseModel):
+        quotas: Annotated[dict[str, int], BeforeValidator(complete)] = {"daily": 500}
         limits: Limits = Limits()
         usage: Usage | None = None
 
@@ -398,6 +404,7 @@ def test_a_nested_value_that_validation_ignores_is_refused(store: tuple[Client, 
     users.set("a", User())
     for changes, reason in (
         ({"limits": {"per_day": 5}}, "has 'per_day', but would be stored with perDay"),
+        ({"quotas": {"weekly": 5}}, "quotas lacks daily"),
         ({"usage": {"used": 5}}, "usage.used would be stored as 0"),
     ):
         with pytest.raises(HoldfastError, match=reason):
@@ -424,7 +431,7 @@ def test_sql_finds_the_numbers_and_times_of_dataclasses_and_serializers(store: t
         "a", Offer(price=Price(amount, at), rounded=amount, rates={amount}, text=amount)
     )
     price = {"netAmount": 9.9, "validFrom": "2026-03-01T10:00:00.000000Z"}
-    stored = {"price": price, "rounded": 9.9, "rates": [9.9], "text": "9.90"}
+    stored = {"price": price, "rounded": 9.9, "rates": [9.9], "text": 9.9}
     assert [row.value for row in db.keyspace(name).scan()] == [stored]
 
 

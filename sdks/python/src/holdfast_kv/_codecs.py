@@ -10,7 +10,7 @@ from functools import partial
 from typing import Any, Generic, Self, TypeVar
 
 from ._errors import HoldfastError, bad_request, stored_value_error
-from ._model_fields import check_model, find_difference
+from ._model_fields import check_model, find_difference, is_generating
 from ._models import check_instance, dump, load
 
 T = TypeVar("T")
@@ -180,7 +180,7 @@ def to_json_schema(model: Any) -> Any:
         # SQL would not find a Decimal that another writer has stored as text.
         both = base.decimal_schema(self, schema)
         numbers = [choice for choice in both.get("anyOf", []) if choice.get("type") == "number"]
-        return numbers[0] if numbers and "serialization" not in schema else both
+        return numbers[0] | {"format": "decimal"} if numbers else both
 
     def encode_default(self: Any, default: Any) -> Any:
         # A migration stores the default, so it needs the form in which a write would store it.
@@ -189,8 +189,36 @@ def to_json_schema(model: Any) -> Any:
         except HoldfastError:
             return base.encode_default(self, default)
 
-    methods = {"decimal_schema": decimal_schema, "encode_default": encode_default}
-    return model.model_json_schema(schema_generator=type("Generator", (base,), methods))
+    def generate_inner(self: Any, schema: Any) -> Any:
+        before = len(serialized)
+        result = base.generate_inner(self, schema)
+        serializer = schema.get("serialization") or {}
+        if "function" in serializer and not _is_of_pydantic(serializer["function"]):
+            # The result of the serializer is stored, or the number or the time whose text it is.
+            serialized.append(schema)
+            own = self.generate_inner(serializer["return_schema"]) if "return_schema" in serializer else {}
+            result.pop("default", None)
+            return own if own in ({}, result) else {"anyOf": [result, own]}
+        if len(serialized) > before:
+            # The stored form of such a default is unknown.
+            result.pop("default", None)
+        return result
+
+    def field_is_required(self: Any, field: Any, total: bool) -> bool:
+        # Each read of a row without the field would generate another value, and each write stores one.
+        is_generated = is_generating(field["schema"].get("default_factory"))
+        is_stored = not field.get("serialization_exclude") and not field.get("serialization_exclude_if")
+        return (is_generated and is_stored) or bool(base.field_is_required(self, field, total))
+
+    serialized: list[Any] = []
+    methods = (decimal_schema, encode_default, generate_inner, field_is_required)
+    generator = type("Generator", (base,), {method.__name__: method for method in methods})
+    return model.model_json_schema(schema_generator=generator)
+
+
+def _is_of_pydantic(function: Any) -> bool:
+    """The serializers of its own types write what their schemas describe."""
+    return str(getattr(getattr(function, "func", function), "__module__", "")).startswith("pydantic")
 
 
 def from_model(model: Any, value: Any) -> Any:

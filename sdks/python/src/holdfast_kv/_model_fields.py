@@ -79,14 +79,13 @@ def _describe(model: Any, name: str, info: Any) -> tuple[str, Field]:
     )
 
 
-def has_generated_default(field: Field) -> bool:
-    """Whether two reads of a document without the field can differ.
+def is_generating(factory: Any) -> bool:
+    """Whether two reads of a document without a field can differ, if it has this default factory.
 
     Calling the factory twice would not tell, because `date.today` returns the same value for a day.
     """
-    factory = field.default_factory
     if has_fields(factory):
-        return any(map(has_generated_default, list_fields(factory).values()))
+        return any(is_generating(field.default_factory) for field in list_fields(factory).values())
     return (get_origin(factory) or factory) not in (None, list, dict, set, frozenset, tuple)
 
 

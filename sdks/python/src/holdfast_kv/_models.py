@@ -106,7 +106,13 @@ def _restore(written: Any, original: Any) -> Any:
         return dict(zip(written, map(_restore, written.values(), original.values()), strict=True))
     if isinstance(written, list) and isinstance(original, Collection) and len(written) == len(original):
         return list(map(_restore, written, original))
-    if isinstance(original, Decimal | datetime | timedelta):
+    if isinstance(original, Decimal | datetime) and isinstance(written, str):
+        with suppress(ValueError, ArithmeticError):
+            if isinstance(original, Decimal):
+                return Decimal(written)
+            moment = datetime.fromisoformat(written)
+            return written if original.tzinfo and not moment.tzinfo else moment
+    if isinstance(original, timedelta):
         return original if written == sys.modules["pydantic_core"].to_jsonable_python(original) else written
     if hasattr(original, "get_secret_value") and written == str(original) and written:
         raise TypeError("pydantic would store a secret as asterisks; give its field a serializer")
@@ -131,16 +137,13 @@ def _restore_fields(written: dict[str, Any], model: Any) -> dict[str, Any]:
 
 
 def _find_original(model: Any, name: str, field: Any) -> Any:
-    """The value of a field, or what its own serializer makes of it. None if its JSON must be kept as it is."""
+    """The value of a field, or what its serializer makes of it, unless that is only for JSON."""
     methods = type(model).__pydantic_decorators__.field_serializers.values()
     serializers = [method.info for method in methods if {name, "*"} & set(method.info.fields)]
     serializers += [part for part in field.metadata if hasattr(part, "when_used")]
     value = vars(model).get(name)
-    if not serializers:
+    if not serializers or serializers[-1].when_used.startswith("json"):
         return value
-    if serializers[-1].when_used.startswith("json"):
-        # Its result can equal the default form for some values, and must have one type for all of them.
-        return None if isinstance(value, Decimal | datetime | timedelta) else value
     result = model.model_dump(include={name}, by_alias=False, round_trip=True)
     return result.get(name) if isinstance(result, dict) else None
 

@@ -9,6 +9,7 @@ import sys
 from collections import Counter, deque
 from collections.abc import Hashable, Iterable, Mapping, Sequence, Set
 from contextlib import suppress
+from copy import deepcopy
 from datetime import datetime
 from decimal import Decimal
 from enum import Enum
@@ -22,7 +23,7 @@ from ._errors import bad_request
 from ._model_fields import (
     find_difference,
     has_fields,
-    has_generated_default,
+    is_generating,
     list_choices,
     list_fields,
     list_parts,
@@ -42,6 +43,8 @@ def encode_update(codec: Codec[Any], members: dict[str, Any], creates: bool | No
         if _has_code_around(codec.model):
             raise ValueError("the model checks or converts the value as a whole; use set")
         match list_choices(codec.model):
+            case [model] if _reads_other_members(model):
+                raise ValueError("the model can prefer other stored members to those of its fields; use set")
             case [model] if has_fields(model):
                 given = _to_stored_names(model, members)
                 if creates and (missing := _name_missing(model, given)):
@@ -81,7 +84,7 @@ def _is_generated(kinds: Sequence[Any], steps: list[str]) -> bool:
             if _is_generated(get_args(kind), rest):
                 return True
         elif (field := list_fields(kind).get(name)) and (
-            _is_generated([field.kind], rest) if rest else has_generated_default(field)
+            _is_generated([field.kind], rest) if rest else is_generating(field.default_factory)
         ):
             return True
     return False
@@ -121,7 +124,8 @@ def _convert(model: Any, members: dict[str, Any]) -> dict[str, Any]:
     Validation ignores unknown names and adds defaults, at any depth and for many kinds of types. So no
     type is examined here. Instead, each member must equal what will be read back, or what will be stored.
     """
-    value = load(model, members if is_pydantic(model) else snapshot(members))
+    # A validator can change its input in place.
+    value = load(model, deepcopy(members) if is_pydantic(model) else snapshot(members))
     converted: dict[str, Any] = decode_json(encode_model(model, value), keeps_digits=True)
     if not isinstance(converted, dict) or not converted.keys() <= members.keys():
         raise ValueError("the model would store other members than those of the update; use set")
@@ -239,6 +243,17 @@ def _keeps_extras(model: Any) -> bool:
 def _list_computed(model: Any) -> list[str]:
     computed = model.model_computed_fields if is_pydantic(model) else {}
     return [each for name, info in computed.items() for each in (name, info.alias or name)]
+
+
+def _reads_other_members(model: Any) -> bool:
+    """Whether the model gets the stored document before its fields do, or reads one from a nested path."""
+    if not is_pydantic(model):
+        return False
+    decorators = model.__pydantic_decorators__
+    validators = (*decorators.model_validators.values(), *decorators.root_validators.values())
+    aliases = [getattr(field.validation_alias, "choices", ()) for field in model.model_fields.values()]
+    has_path = any(len(getattr(choice, "path", ())) > 1 for choices in aliases for choice in choices)
+    return has_path or any(validator.info.mode != "after" for validator in validators)
 
 
 @lru_cache(maxsize=256)

@@ -45,7 +45,7 @@ const SERVERS = {
   'log-writer-worker': 'libs/base/io-node/src/threads/log-writer-worker.ts',
 };
 /** Packages with files of their own that they read at run time. */
-const EXTERNAL = [/^@node-rs\/crc32/, /^lz4-napi/, /^swagger-ui-dist/];
+const EXTERNAL = [/^@node-rs\/crc32/, /^jiti/, /^lz4-napi/, /^swagger-ui-dist/];
 /** Their modules only define things, so that unused ones can be left out. */
 const DEFINITIONS = /\/libs\/([^/]+\/){1,2}src\/|\/node_modules\/zod\//;
 /** Files of earlier builds are kept as long, in milliseconds, for a cluster that still runs and loads parts later. */

@@ -25,3 +25,5 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
 });
 
 process.exitCode = await runCommand(args, standardOutput);
+// The declaration of an application can have opened connections or started timers.
+if (args[0] === 'migrate') process.stderr.write('', () => process.stdout.write('', () => process.exit()));

@@ -209,6 +209,39 @@ it('a token for a prefix changes its own rows in batches, and learns which row f
   });
   await db.query("DELETE FROM p WHERE _key = 'k7500'");
   expect(await run('2.sql', repeated)).toMatchObject({ code: 0 });
+  await db.keyspaces.create('p_hidden');
+  expect((await run('3.sql', 'DROP KEYSPACE IF EXISTS p_hidden')).out).toContain(
+    '3.sql:1: the token has no grant',
+  );
+});
+
+it('holdfast migrate check imports any TypeScript, ends, and notices rows that violate their schema', async () => {
+  const directory = join(cluster.directory, 'declared');
+  mkdirSync(directory);
+  const declaration = join(directory, 'keyspaces.ts');
+  writeFileSync(
+    join(directory, 'kinds.ts'),
+    "export enum Kind { text = 'string' }\nsetInterval(() => {}, 1000);",
+  );
+  writeFileSync(
+    declaration,
+    "import { Kind } from './kinds.js';\nexport const keyspaces = { d: { schema: { type: Kind.text } } };",
+  );
+  const options = [directory, '--keyspace', 'd_records'];
+  const check = () => startCli(['migrate', 'check', ...options, '--declaration', declaration]).ended;
+  writeFileSync(
+    join(directory, '1.sql'),
+    `CREATE KEYSPACE d; INSERT INTO d (_key, n) VALUES ('a', 1); ALTER KEYSPACE d SET SCHEMA '{"type":"string"}' NOT VALID`,
+  );
+  await startCli(['migrate', ...options]).ended;
+  await startCli(['schema', 'validate', 'd']).ended;
+  expect(await check()).toMatchObject({
+    code: 1,
+    out: expect.stringContaining('Rows of d violate') as string,
+  });
+  await db.keyspace('d').delete('a');
+  await startCli(['schema', 'validate', 'd']).ended;
+  expect(await check()).toMatchObject({ code: 0 });
 });
 
 it('a gateway refuses the definitions of a run that has lost its lock', async () => {

@@ -2,7 +2,6 @@ import { existsSync } from 'node:fs';
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline/promises';
-import { pathToFileURL } from 'node:url';
 import type { Comparison } from '@holdfast/client';
 import { compareDeclaration, type CompareDeclarationOptions, type Declaration } from '@holdfast/migrate/node';
 import type { Command } from 'commander';
@@ -98,7 +97,10 @@ async function compare(
 }
 
 async function importDeclaration(file: string): Promise<Declaration> {
-  const { keyspaces } = (await import(pathToFileURL(resolve(file)).href).catch((error: unknown) => {
+  // Unlike Node.js, jiti compiles enums, and resolves imports as TypeScript does.
+  const { createJiti } = await import('jiti');
+  const jiti = createJiti(resolve(file), { fsCache: false, tsconfigPaths: true });
+  const { keyspaces } = (await jiti.import(resolve(file)).catch((error: unknown) => {
     throw new UsageError(`${file} cannot be imported: ${(error as Error).message}`);
   })) as { readonly keyspaces?: Declaration };
   if (keyspaces === undefined) throw new UsageError(`${file} does not export \`keyspaces\``);

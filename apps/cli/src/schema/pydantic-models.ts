@@ -3,6 +3,7 @@ import { type Keywords, resolveReference, type Subschema, toFreeName, toTypeName
 /** The names that a module can import, in the order of its imports. */
 const IMPORTS: Readonly<Record<string, readonly string[]>> = {
   datetime: ['date', 'time', 'timedelta'],
+  decimal: ['Decimal'],
   typing: ['Annotated', 'Any', 'Literal'],
   uuid: ['UUID'],
   pydantic: ['AwareDatetime', 'BaseModel', 'Field', 'RootModel'],
@@ -28,7 +29,7 @@ const LIMITS: Readonly<Record<string, Readonly<Record<string, string>>>> = {
   str: { minLength: 'min_length', maxLength: 'max_length' },
   list: { minItems: 'min_length', maxItems: 'max_length' },
   ...Object.fromEntries(
-    ['int', 'float'].map((type) => [
+    ['int', 'float', 'Decimal'].map((type) => [
       type,
       { minimum: 'ge', maximum: 'le', exclusiveMinimum: 'gt', exclusiveMaximum: 'lt' },
     ]),
@@ -172,7 +173,8 @@ class Module {
     }
     const formatted = type === 'string' ? FORMATS.get(format) : undefined;
     if (formatted !== undefined) return this.#use(formatted);
-    const plain = type === 'array' ? `list[${this.#convert(items, wanted)}]` : SCALARS[type];
+    const scalar = type === 'number' && format === 'decimal' ? this.#use('Decimal') : SCALARS[type];
+    const plain = type === 'array' ? `list[${this.#convert(items, wanted)}]` : scalar;
     const limits = Object.entries(LIMITS[type === 'array' ? 'list' : plain] ?? {}).flatMap(
       ([keyword, option]) => {
         const limit = (schema as Record<string, number | undefined>)[keyword];

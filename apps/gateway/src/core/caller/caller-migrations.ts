@@ -1,6 +1,6 @@
 import { bindSchemas, bindStatements, CallerKeyspaces, PER_OPERATION } from '@holdfast/access';
 import type { MigrationClient } from '@holdfast/migrate';
-import { countStatementReads, OpKind } from '@holdfast/wire';
+import { countStatementReads, HoldfastError, OpKind } from '@holdfast/wire';
 import type { CallerRequest, Services } from './services.ts';
 
 /**
@@ -20,7 +20,17 @@ export function bindMigrations(
   const spend = (operations: number, reads = 0): void =>
     request.spendOperations(operations + reads / PER_OPERATION.read);
   return {
-    keyspaces,
+    keyspaces: {
+      list: (...args) => keyspaces.list(...args),
+      create: (...args) => keyspaces.create(...args),
+      update: (...args) => keyspaces.update(...args),
+      async delete(name, options) {
+        // A keyspace that is hidden from the caller must not count as dropped.
+        if (!caller.maySee({ name }))
+          throw new HoldfastError('HF_FORBIDDEN', { detail: `the token has no grant for ${name}` });
+        return keyspaces.delete(name, options);
+      },
+    },
     schemas: bindSchemas(services, caller),
     statements: {
       async page(statement) {

@@ -40,6 +40,35 @@ it('keeps constant defaults, and omits generated ones', async () => {
   expect(Object.keys(properties).filter((name) => 'default' in properties[name])).toEqual(['constant']);
 });
 
+it.each<[string, z.ZodType, unknown]>([
+  ['a pattern with a flag', z.string().regex(/^[a-z]+$/i), 'ABC'],
+  ['a multiple of a fraction', z.number().multipleOf(0.1), 0.1 + 0.2],
+  [
+    'a transformed optional field',
+    z
+      .string()
+      .optional()
+      .transform((text) => text?.trim()),
+    undefined,
+  ],
+])('allows what the codec writes for %s', async (_, field, value) => {
+  const own = z.object({ field });
+  const schema = Schema.compile(createDefinition(JSON.stringify(await toJsonSchema(own))));
+  expect(schema.validate(model<unknown>(own).encode({ field: value })).violation).toBeUndefined();
+});
+
+it('omits the defaults that the model could not read back', async () => {
+  const { properties } = (await toJsonSchema(
+    z.object({
+      coerced: z.coerce.date().default(new Date(0)),
+      date: z.date().default(new Date(0)),
+      flag: z.stringbool().default(true),
+      name: z.string().min(1).default(''),
+    }),
+  )) as { readonly properties: Readonly<Record<string, object>> };
+  expect(Object.keys(properties).filter((name) => 'default' in properties[name])).toEqual(['coerced']);
+});
+
 it('refuses what is no model', async () => {
   await expect(toJsonSchema({} as never)).rejects.toThrow(/a model is/);
 });

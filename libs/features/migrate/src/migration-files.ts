@@ -61,7 +61,7 @@ export function* readMigrationsInSteps(
       throw badRequest(
         `the migrations and the schemas that they name have more than ${DIRECTORY_CHARS_MAX} characters`,
       );
-    if (text !== undefined) return text;
+    if (text !== undefined) return text.replace(/^\uFEFF/, '');
     throw badRequest(
       `${path} is missing: a schema is a .json file beside the migrations, or in a subdirectory`,
     );

@@ -3,7 +3,7 @@ import { CostError } from '@holdfast/expression';
 import { DefinitionError, PathError } from '@holdfast/index';
 import { QueryError } from '@holdfast/query';
 import { createDefinition, SchemaError } from '@holdfast/schema';
-import { badRequest, HoldfastError } from '@holdfast/wire';
+import { badRequest, hasCode, HoldfastError } from '@holdfast/wire';
 import type { Migration } from '../migration-files.ts';
 import { type KeyspaceState, replay, type Settings, toSettings } from './keyspace-state.ts';
 import {
@@ -69,6 +69,7 @@ export async function compareDeclaration(
     new Map(replay(migrations)),
     new Map<string, KeyspaceState>(),
   ];
+  const violated: string[] = [];
   const byName = new Map(keyspaces.map((keyspace) => [keyspace.name, keyspace]));
   if (byName.size < keyspaces.length) throw badRequest('the declaration has a keyspace twice');
   // Other requests get their turn during the read between two keyspaces.
@@ -82,6 +83,10 @@ export async function compareDeclaration(
     if (ofFiles !== undefined)
       written.set(name, { ...ofFiles, schema: toState({ name, schema: ofFiles.schema }).schema });
     if (existing !== undefined) cluster.set(name, existing);
+    if (existing?.isViolated === true)
+      violated.push(
+        `Rows of ${name} violate its schema. Repair them, and run "holdfast schema validate ${name}".`,
+      );
   }
   const { revalidated, ...generated } =
     obstacles.length > 0
@@ -93,23 +98,30 @@ export async function compareDeclaration(
     let [rows, invalidRows] = [0, 0];
     let after: string | undefined;
     do {
-      const page = await client.schemas.check(keyspace, {
-        ...call,
-        schema: declared.get(keyspace)?.schema,
-        after,
-      });
+      const page = await client.schemas
+        .check(keyspace, {
+          ...call,
+          schema: declared.get(keyspace)?.schema,
+          after,
+        })
+        .catch((error: unknown) => {
+          if (!hasCode(error, 'HF_FORBIDDEN')) throw error;
+          throw new HoldfastError('HF_FORBIDDEN', {
+            detail: `counting the rows of ${keyspace} that violate its new schema needs the role admin`,
+          });
+        });
       [rows, invalidRows, after] = [rows + page.rows, invalidRows + page.invalidRows, page.next];
     } while (after !== undefined && mayCount?.() === true);
     violations.push({ keyspace, rows, invalidRows, complete: after === undefined });
   }
-  return { ...generated, violations };
+  return { ...generated, differences: [...generated.differences, ...violated], violations };
 }
 
 async function readState(
   client: ComparedCluster,
   name: string,
   call: CallOptions,
-): Promise<KeyspaceState | undefined> {
+): Promise<(KeyspaceState & { readonly isViolated: boolean }) | undefined> {
   const info = await client.keyspaces.describe(name, call);
   if (info?.state !== 'active') return undefined;
   const [schema, indexes] =
@@ -120,6 +132,7 @@ async function readState(
   return {
     settings: toSettings(info),
     schema: schema?.source,
+    isViolated: schema?.state === 'validating' && schema.invalidRows > 0,
     indexes: new Map(usable.map((index) => [index.name, formatIndex(name, index)])),
   };
 }

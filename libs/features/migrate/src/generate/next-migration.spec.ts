@@ -140,16 +140,58 @@ describe('drops', () => {
   });
 });
 
-describe('indexes', () => {
-  it('adds a unique one on request, and removes one at once', () => {
-    const [before, after] = [
-      withIndexes({ name: 'a', fields: ['a'], unique: true }),
-      withIndexes({ name: 'b', fields: ['b'], unique: true }, { name: 'c', fields: ['c'] }),
-    ];
-    expect(listLines(change(before, after, { drop: ['index:users.a'] }))).toEqual([
-      ['DROP INDEX IF EXISTS a ON users;', 'CREATE INDEX c ON users (c);'],
-      [ON_REQUEST, 'CREATE UNIQUE INDEX b ON users (b);'],
+describe('conversions', () => {
+  it('removes a field only after the rows are checked, and only from those that have its successor', () => {
+    const generated = change(withSchema(object({ price: TEXT })), withSchema(object({ cents: INTEGER })), {
+      rename: { 'users.price': 'cents' },
+    });
+    expect(listLines(generated)[1]).toEqual([
+      ON_REQUEST,
+      GAP,
+      "ALTER KEYSPACE users SET SCHEMA FROM '0003_users.complete.json';",
+      'UPDATE users REMOVE price WHERE price IS NOT MISSING AND cents IS NOT MISSING;',
+      setSchema(3),
     ]);
+    expect(JSON.parse(generated.files['0003_users.complete.json'])).toEqual(
+      object({ cents: INTEGER, price: {} }, ['cents']),
+    );
+  });
+});
+
+describe('indexes', () => {
+  const unique = (name: string, field: string): IndexDeclaration => ({ name, fields: [field], unique: true });
+  const replace = (...indexes: IndexDeclaration[]): string[][] =>
+    listLines(change(withIndexes(unique('a', 'a')), withIndexes(...indexes), { drop: ['index:users.a'] }));
+
+  it('removes a unique one at once, unless another may take its place', () => {
+    expect(replace({ name: 'c', fields: ['c'] })).toEqual([
+      ['DROP INDEX IF EXISTS a ON users;', 'CREATE INDEX c ON users (c);'],
+    ]);
+    expect(replace(unique('b', 'a'))).toEqual([
+      [ON_REQUEST, 'CREATE UNIQUE INDEX b ON users (a);', 'DROP INDEX IF EXISTS a ON users;'],
+    ]);
+  });
+
+  it('changes a unique one without a moment in which there is none', () => {
+    expect(replace(unique('a', 'b'))).toEqual([
+      [
+        ON_REQUEST,
+        'CREATE UNIQUE INDEX a_next ON users (b);',
+        'DROP INDEX IF EXISTS a ON users;',
+        'CREATE UNIQUE INDEX a ON users (b);',
+        'DROP INDEX IF EXISTS a_next ON users;',
+      ],
+    ]);
+  });
+
+  it('builds one on a field that becomes a time after the schema, and leaves a gap for one that exists', () => {
+    const [text, time] = [TEXT, { ...TEXT, format: 'date-time' }].map((at) => withSchema(object({ at })));
+    const { indexes } = withIndexes({ name: 'i', fields: ['at'] });
+    expect(listLines(change(text, { ...time, indexes }))).toEqual([
+      [setSchema(2), GAP],
+      [ON_REQUEST, GAP, setSchema(3), 'CREATE INDEX i ON users (at);'],
+    ]);
+    expect(listLines(change({ ...time, indexes }, { ...text, indexes }))).toEqual([[GAP, setSchema(2)]]);
   });
 
   it('ignores the layout of a condition', () => {

@@ -1,4 +1,5 @@
 import { parseVerbatimJson } from '@holdfast/json';
+import { tokenize } from '@holdfast/query';
 import { Answers, type Decisions, type Question } from './answers.ts';
 import {
   DEFAULT_SETTINGS,
@@ -8,7 +9,7 @@ import {
   type SettingName,
   type Settings,
 } from './keyspace-state.ts';
-import { formatGap, listRowChanges } from './row-changes.ts';
+import { formatGap, isGap, listRowChanges, type RowChanges } from './row-changes.ts';
 import { addMember, Shapes } from './schema-shape.ts';
 import { formatName, formatValue } from './sql-text.ts';
 
@@ -135,15 +136,24 @@ function getSetting({ settings }: KeyspaceState, name: SettingName): string | nu
   return settings[name] ?? DEFAULT_SETTINGS[name];
 }
 
+/** A statement, a comment, or a schema to set. The name of its file has the suffix. */
+type Line = string | { readonly keyspace: string; readonly schema: unknown; readonly suffix?: string };
+
+/** The lines that a schema needs in each migration. */
+interface SchemaChange extends Pick<RowChanges, 'retyped'> {
+  readonly first: readonly Line[];
+  readonly second: readonly Line[];
+}
+
 /** The statements of one migration, and the schemas that they set, by keyspace. A statement can depend on the number of its file. */
 class Phase {
-  readonly lines: (string | { readonly keyspace: string; readonly schema: unknown })[] = [];
+  readonly lines: Line[] = [];
 
   toFiles(number: string, name: string, heading: readonly string[]): Record<string, string> {
     const schemas: Record<string, string> = {};
     const lines = this.lines.map((line) => {
       if (typeof line === 'string') return line;
-      const file = `${number}_${line.keyspace}.json`;
+      const file = `${number}_${line.keyspace}${line.suffix ?? ''}.json`;
       schemas[file] = `${JSON.stringify(line.schema, undefined, 2)}\n`;
       return `ALTER KEYSPACE ${formatName(line.keyspace)} SET SCHEMA FROM ${formatValue(file)};`;
     });
@@ -203,20 +213,47 @@ class Draft {
     }
 
     // An index takes the types of its fields from the schema, so it is dropped before a change of that, and created after it.
+    const schema = this.#changeSchema(keyspace, before.schema, after.schema, isWritten);
     const getsSchema = before.schema === undefined && after.schema !== undefined;
-    const isLate = (text: string): boolean => getsSchema || text.startsWith('CREATE UNIQUE');
+    const isRetyped = (text: string): boolean => hasField(text, schema.retyped);
+    const isLate = (text: string): boolean => getsSchema || isUnique(text) || isRetyped(text);
+    const drop = (name: string): string => `DROP INDEX IF EXISTS ${formatName(name)} ON ${table};`;
+    const getsUnique = [...after.indexes].some(
+      ([name, text]) => isUnique(text) && before.indexes.get(name) !== text,
+    );
+    /** Unique indexes that stay until the new ones are built, because one of those can take over their rule. */
+    const replaced = new Set<string>();
     for (const [name, old] of before.indexes) {
       const next = after.indexes.get(name);
-      if (next === old) continue;
+      if (next === old) {
+        const task = `The index ${formatName(name)} keeps the types of its fields. Drop it here, and create it at the end of this change.`;
+        if (isRetyped(old)) first.push(formatGap(task));
+        continue;
+      }
       this.answers.ask(`index:${table}.${formatName(name)}`);
       // The previous version can need an index for its joins, and the next one can write what a unique index refuses.
-      const waits = next === undefined ? !old.startsWith('CREATE UNIQUE') : isLate(next);
-      (waits ? second : first).push(`DROP INDEX IF EXISTS ${formatName(name)} ON ${table};`);
+      const waits = next === undefined ? !isUnique(old) : isLate(next);
+      if (getsUnique && isUnique(old) && !getsSchema && !isRetyped(old)) replaced.add(name);
+      else (waits ? second : first).push(drop(name));
     }
-    this.#changeSchema(keyspace, before.schema, after.schema, isWritten);
+    first.push(...schema.first);
+    second.push(...schema.second);
     for (const [name, text] of after.indexes) {
-      if (before.indexes.get(name) !== text) (isLate(text) ? second : first).push(`${text};`);
-      else if (!isWritten) first.push(`${text};`);
+      if (replaced.has(name) && isUnique(text)) {
+        let spare = `${name}_next`;
+        while (before.indexes.has(spare) || after.indexes.has(spare)) spare += '_';
+        const interim = text.replace(`INDEX ${formatName(name)}`, () => `INDEX ${formatName(spare)}`);
+        second.push(`${interim};`, drop(name), `${text};`, drop(spare));
+        replaced.delete(name);
+      } else if (before.indexes.get(name) === text) {
+        if (!isWritten) first.push(`${text};`);
+      } else if (!replaced.has(name)) {
+        (isLate(text) ? second : first).push(`${text};`);
+      }
+    }
+    for (const name of replaced) {
+      const text = after.indexes.get(name);
+      second.push(drop(name), ...(text === undefined ? [] : [`${text};`]));
     }
   }
 
@@ -235,36 +272,60 @@ class Draft {
     old: string | undefined,
     next: string | undefined,
     isWritten: boolean,
-  ): void {
-    const [first, second, shapes] = [this.#first.lines, this.#second.lines, this.#shapes];
+  ): SchemaChange {
+    const shapes = this.#shapes;
+    const nothing: SchemaChange = { first: [], second: [], retyped: [] };
     if (next === undefined) {
-      if (old === undefined) return;
+      if (old === undefined) return nothing;
       this.answers.ask(`schema:${formatName(keyspace)}`);
-      first.push(`ALTER KEYSPACE ${formatName(keyspace)} DROP SCHEMA;`);
-      return;
+      return { ...nothing, first: [`ALTER KEYSPACE ${formatName(keyspace)} DROP SCHEMA;`] };
     }
     const final = { keyspace, schema: parseVerbatimJson(next) };
-    if (shapes.isSame(old, next)) {
-      if (!isWritten) first.push(final);
-      return;
-    }
+    if (shapes.isSame(old, next)) return isWritten ? nothing : { ...nothing, first: [final] };
     this.revalidated.push(keyspace);
     if (old === undefined) {
       const task = `Convert the rows of ${formatName(keyspace)} that its first schema does not accept, if there can be any.`;
-      second.push(formatGap(task), final);
-      return;
+      return { ...nothing, second: [formatGap(task), final] };
     }
     const [a, b] = [shapes.parse(old), shapes.parse(next)];
-    const { backfills, removals, temporary } = listRowChanges(keyspace, [a, b], shapes, this.answers);
+    const { backfills, removals, removed, retyped, temporary } = listRowChanges(
+      keyspace,
+      [a, b],
+      shapes,
+      this.answers,
+    );
     if (shapes.includes(b, a, true)) {
       // The only gaps can be those of recursive parts, which the comparison of the whole has cleared.
-      const statements = backfills.filter((line) => line.startsWith('UPDATE'));
-      first.push(final, ...statements);
-      second.push(...statements);
-    } else {
-      const between = temporary.reduce((shape, added) => addMember(shape, ...added), shapes.widen(a, b));
-      first.push({ keyspace, schema: shapes.format(between) }, ...backfills);
-      second.push(...backfills, ...removals, final);
+      const statements = backfills.filter((line) => !isGap(line));
+      return { first: [final, ...statements], second: statements, retyped };
     }
+    const between = temporary.reduce((shape, added) => addMember(shape, ...added), shapes.widen(a, b));
+    // The statement of a gap can miss rows, which can be repaired only while they have their old fields.
+    const complete = removed.reduce((shape, path) => addMember(shape, path, {}), b);
+    const check = { keyspace, schema: shapes.format(complete), suffix: '.complete' };
+    return {
+      first: [{ keyspace, schema: shapes.format(between) }, ...backfills],
+      second: [
+        ...backfills,
+        ...(removals.length > 0 && backfills.some(isGap) ? [check] : []),
+        ...removals,
+        final,
+      ],
+      retyped,
+    };
   }
+}
+
+function isUnique(index: string): boolean {
+  return index.startsWith('CREATE UNIQUE');
+}
+
+/** Whether the statement of an index has one of these names in a field without a cast. */
+function hasField(index: string, names: readonly string[]): boolean {
+  const tokens = tokenize(index);
+  const start = tokens.findIndex(({ kind, text }) => kind === 'symbol' && text === '(');
+  return tokens.some(
+    ({ kind, text }, at) =>
+      at > start && kind !== 'string' && names.includes(text) && tokens[at + 1]?.text !== '::',
+  );
 }

@@ -8,13 +8,23 @@ export interface RowChanges {
   readonly backfills: string[];
   /** They run when the old version has stopped. */
   readonly removals: string[];
+  /** The fields that the removals are for. */
+  readonly removed: (readonly string[])[];
+  /** The names of the fields that become times, or cease to be. */
+  readonly retyped: string[];
   /** The fields that exist only between the two migrations, with their rules. */
   readonly temporary: (readonly [path: readonly string[], shape: Shape])[];
 }
 
+const GAP = '-- holdfast:todo';
+
+export function isGap(line: string): boolean {
+  return line.startsWith(GAP);
+}
+
 /** A comment that keeps `migrate` from running the file, until the user has replaced it. */
 export function formatGap(task: string): string {
-  return `-- holdfast:todo ${task.replaceAll(/\s/g, ' ')}`;
+  return `${GAP} ${task.replaceAll(/\s/g, ' ')}`;
 }
 
 /** Compares two schemas field by field, and also within nested objects. A change without one obvious statement becomes a gap. */
@@ -24,13 +34,22 @@ export function listRowChanges(
   shapes: Shapes,
   answers: Answers,
 ): RowChanges {
-  const changes: RowChanges = { backfills: [], removals: [], temporary: [] };
+  const changes: RowChanges = { backfills: [], removals: [], removed: [], retyped: [], temporary: [] };
   const table = formatName(keyspace);
   const field = (path: readonly string[]): string => formatField(keyspace, path);
   const subject = (path: readonly string[]): string => [keyspace, ...path].map(formatName).join('.');
   const gap = (task: string): number => changes.backfills.push(formatGap(task));
-  const remove = (path: readonly string[]): number =>
-    changes.removals.push(`UPDATE ${table} REMOVE ${field(path)} WHERE ${field(path)} IS NOT MISSING;`);
+  const isTime = (shape: Shape): boolean => {
+    const choices = shapes.listChoices(shape).filter(({ type }) => type !== 'null');
+    return choices.length > 0 && choices.every(({ format }) => format === 'date' || format === 'date-time');
+  };
+
+  /** @param successor the field that a row must have before it loses this one */
+  function remove(path: readonly string[], successor?: readonly string[]): void {
+    const present = [path, ...(successor ? [successor] : [])].map((one) => `${field(one)} IS NOT MISSING`);
+    changes.removals.push(`UPDATE ${table} REMOVE ${field(path)} WHERE ${present.join(' AND ')};`);
+    changes.removed.push(path);
+  }
 
   /**
    * Both versions write until the second migration, so the old and the new field can differ either way. A third field keeps the value
@@ -40,6 +59,10 @@ export function listRowChanges(
     // Unlike the values themselves, these objects can be compared if a value is null or missing.
     const isUntouched = `{v: ${to}} = {v: ${copied}}`;
     changes.backfills.push(
+      `-- While both versions run, neither sees what the other writes to ${from} or ${to}.`.replaceAll(
+        /\s/g,
+        ' ',
+      ),
       `UPDATE ${table} SET ${to} = ${from}, ${copied} = ${from} WHERE ${from} IS NOT MISSING AND ${isUntouched};`,
     );
     if (isOptional)
@@ -64,12 +87,13 @@ export function listRowChanges(
     const within = parent.length === 0 ? '' : ` AND TYPE(${field(parent)}) = 'object'`;
     const added = new Set([...after.keys()].filter((name) => !before.has(name)));
     const sources = new Map<string, string>();
-    for (const name of before.keys()) {
+    for (const [name, old] of before) {
       if (after.has(name)) continue;
       const path = [...parent, name];
       const target = answers.ask(subject(path), [...added]);
+      if (isTime(old)) changes.retyped.push(name);
       if (target !== undefined && added.delete(target)) sources.set(target, name);
-      remove(path);
+      else remove(path);
     }
     for (const [name, shape] of after) {
       const [path, source] = [[...parent, name], sources.get(name)];
@@ -82,6 +106,7 @@ export function listRowChanges(
           while (before.has(spare) || after.has(spare)) spare += '_';
           const copied = [...parent, spare];
           copy([from, path, copied].map(field), !wasRequired.has(source));
+          remove(from);
           remove(copied);
           changes.temporary.push([copied, shape]);
           filled.push(copied);
@@ -89,8 +114,10 @@ export function listRowChanges(
           gap(
             `Convert ${subject(from)} to ${subject(path)}. Until the old version has stopped, it can change the former.`,
           );
+          remove(from, path);
         }
       } else if (old !== undefined) {
+        if (isTime(old) !== isTime(shape)) changes.retyped.push(name);
         compare(old, shape, path);
       }
       const becomesRequired = isRequired.has(name) && !wasRequired.has(source ?? name);

@@ -1,5 +1,5 @@
 import { parseVerbatimJson } from '@holdfast/json';
-import { KEYWORDS } from '@holdfast/schema';
+import { FORMATS, KEYWORDS } from '@holdfast/schema';
 import { badRequest } from '@holdfast/wire';
 
 /** The work of one comparison. A step compares two subschemas, and the conversion of one takes several. */
@@ -123,7 +123,7 @@ export class Shapes {
       ...rest,
       ...(oneOf !== undefined && { anyOf: oneOf }),
       ...(constant !== undefined && { enum: [constant] }),
-    }).filter(([name]) => name === 'default' || (KEYWORDS.has(name) && !OMITTED.includes(name)));
+    }).filter(([name, value]) => name === 'default' || isRule(name, value));
     const hidesReference = ([name, value]: [string, unknown]): boolean =>
       !WITH_SCHEMAS.includes(name) &&
       !WITH_NAMED_SCHEMAS.includes(name) &&
@@ -235,7 +235,7 @@ export function addMember(shape: Shape, [name, ...rest]: readonly string[], memb
   if (anyOf !== undefined)
     return { ...shape, anyOf: anyOf.map((one) => addMember(one, [name, ...rest], member)) };
   if (properties === undefined) return shape;
-  const added = rest.length === 0 ? member : addMember(properties[name], rest, member);
+  const added = rest.length === 0 ? member : addMember(properties[name] ?? {}, rest, member);
   return { ...shape, properties: { ...properties, [name]: added } };
 }
 
@@ -260,6 +260,12 @@ function resolve(root: unknown, reference: string): unknown {
       ? (part as Members)[step]
       : undefined;
   return hash === '#' ? steps.reduce(enter, root) : undefined;
+}
+
+function isRule(keyword: string, value: unknown): boolean {
+  return keyword === 'format'
+    ? FORMATS.has(String(value))
+    : KEYWORDS.has(keyword) && !OMITTED.includes(keyword);
 }
 
 function isDisjoint(a: Shape, b: Shape): boolean {

@@ -1,4 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
+import { model as toCodec, type ModelSchema } from '@holdfast/client';
+import { utf8 } from '@holdfast/io';
 import { badRequest } from '@holdfast/wire';
 
 /** A schema of zod 4.2 or later, or of another library that implements Standard JSON Schema (https://standardschema.dev/json-schema). */
@@ -16,8 +18,18 @@ export interface DeclaredModel {
 
 /** What zod passes to its option `override` for each part of a schema. */
 interface ZodPart {
-  readonly zodSchema: { readonly _zod: { readonly def: { readonly type: string } } };
+  readonly zodSchema: ZodSchema;
   readonly jsonSchema: Record<string, unknown>;
+}
+
+interface ZodSchema extends ModelSchema {
+  readonly _zod: {
+    readonly def: {
+      readonly type: string;
+      readonly shape?: Readonly<Record<string, ZodSchema>>;
+      readonly checks?: readonly { readonly _zod: { readonly def: { readonly pattern?: RegExp } } }[];
+    };
+  };
 }
 
 /** How the codec writes the types of zod that JSON lacks. */
@@ -40,7 +52,7 @@ export async function toJsonSchema(model: DeclaredModel): Promise<Record<string,
     throw badRequest('a model is a schema of zod 4.2 or later, or another Standard JSON Schema');
   const defaults = new Map<object, string | undefined>();
   const override = ({ zodSchema, jsonSchema }: ZodPart): void => {
-    Object.assign(jsonSchema, WRITTEN_AS[zodSchema._zod.def.type]);
+    fitToCodec({ zodSchema, jsonSchema });
     const text = JSON.stringify(jsonSchema['default']);
     if (!defaults.has(zodSchema)) defaults.set(zodSchema, text);
     else if (defaults.get(zodSchema) !== text) delete jsonSchema['default'];
@@ -50,4 +62,33 @@ export async function toJsonSchema(model: DeclaredModel): Promise<Record<string,
   standard.jsonSchema.output({ target: 'draft-2020-12', libraryOptions });
   await sleep(TICK_MS);
   return standard.jsonSchema.output({ target: 'draft-2020-12', libraryOptions });
+}
+
+/** Removes the rules that would refuse a value of the codec, and a default that the codec would refuse. */
+function fitToCodec({ zodSchema, jsonSchema }: ZodPart): void {
+  const { type, shape, checks = [] } = zodSchema._zod.def;
+  Object.assign(jsonSchema, WRITTEN_AS[type]);
+  // JSON Schema has no flags for patterns, and unlike zod it has no tolerance for multiples.
+  if (checks.some(({ _zod }) => /[ims]/.test(_zod.def.pattern?.flags ?? ''))) {
+    delete jsonSchema['pattern'];
+    delete jsonSchema['allOf'];
+  }
+  if (!Number.isInteger(jsonSchema['multipleOf'])) delete jsonSchema['multipleOf'];
+  const { required } = jsonSchema as { readonly required?: readonly string[] };
+  if (shape !== undefined && required !== undefined)
+    jsonSchema['required'] = required.filter((name) => !canBeAbsent(shape[name]));
+  if (!('default' in jsonSchema)) return;
+  try {
+    const codec = toCodec(zodSchema);
+    codec.encode(codec.decode(utf8(JSON.stringify(jsonSchema['default']))));
+  } catch {
+    delete jsonSchema['default'];
+  }
+}
+
+function canBeAbsent(field: ModelSchema): boolean {
+  const result = field['~standard'].validate(undefined);
+  if (!('then' in result)) return result.issues === undefined && result.value === undefined;
+  result.catch(() => undefined);
+  return false;
 }

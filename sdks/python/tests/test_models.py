@@ -6,6 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass, field
 from datetime import datetime, timedelta, timezone
 from decimal import Decimal
+from enum import IntFlag
 from os import environ
 from types import MappingProxyType, SimpleNamespace
 from typing import Annotated, Any, Literal, NamedTuple, NotRequired, Self
@@ -32,6 +33,7 @@ from pydantic import (
     model_validator,
 )
 from pydantic.alias_generators import to_camel
+from pydantic.json_schema import SkipJsonSchema
 from support import PATIENCE_MS
 from typing_extensions import TypedDict
 
@@ -93,6 +95,24 @@ def test_a_field_named_key_gets_the_key_unless_the_document_has_it(store: tuple[
     db.keyspace(name).set("b", {"value": 2})
     rows = db.query(f"SELECT * FROM {name}", model=Setting).all()
     assert rows == [Setting(key="theme", value=1), Setting(key="b", value=2)]
+
+
+def test_the_schema_allows_what_the_model_hides_from_its_api(store: tuple[Client, str]) -> None:
+    class Right(IntFlag):
+        READ = 1
+        WRITE = 2
+
+    class Member(BaseModel, extra="forbid", json_schema_mode_override="serialization"):
+        note: str | SkipJsonSchema[None] = None
+        hidden: SkipJsonSchema[str] = ""
+        rights: Right = Right.READ | Right.WRITE
+        fee: Decimal = Decimal(1)
+
+    db, name = store
+    db.schemas.set(name, Member)
+    db.keyspace(name, Member).set("a", Member())
+    with pytest.raises(HoldfastError, match="HF_SCHEMA_VIOLATION"):
+        db.keyspace(name).set("b", {"note": 1})
 
 
 def test_a_secret_is_not_stored_as_asterisks(store: tuple[Client, str]) -> None:

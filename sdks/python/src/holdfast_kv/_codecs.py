@@ -6,6 +6,7 @@ import sys
 from collections.abc import Callable
 from dataclasses import dataclass
 from decimal import Decimal, InvalidOperation
+from enum import Flag
 from functools import partial
 from typing import Any, Generic, Self, TypeVar
 
@@ -191,7 +192,11 @@ def to_json_schema(model: Any) -> Any:
 
     def generate_inner(self: Any, schema: Any) -> Any:
         before = len(serialized)
-        result = base.generate_inner(self, schema)
+        try:
+            result = base.generate_inner(self, schema)
+        except sys.modules["pydantic_core"].PydanticOmit:
+            # `SkipJsonSchema` hides a part from the readers of an API, but it is still stored.
+            return {"type": "null"} if schema["type"] == "none" else {}
         serializer = schema.get("serialization") or {}
         if "function" in serializer and not _is_of_pydantic(serializer["function"]):
             # The result of the serializer is stored, or the number or the time whose text it is.
@@ -210,9 +215,14 @@ def to_json_schema(model: Any) -> Any:
         is_stored = not field.get("serialization_exclude") and not field.get("serialization_exclude_if")
         return (is_generated and is_stored) or bool(base.field_is_required(self, field, total))
 
+    def enum_schema(self: Any, schema: Any) -> Any:
+        return {"type": "integer"} if issubclass(schema["cls"], Flag) else base.enum_schema(self, schema)
+
     serialized: list[Any] = []
-    methods = (decimal_schema, encode_default, generate_inner, field_is_required)
-    generator = type("Generator", (base,), {method.__name__: method for method in methods})
+    methods = (decimal_schema, encode_default, enum_schema, generate_inner, field_is_required)
+    # The mode overrides the one that a model chooses for its API.
+    members = {"mode": "validation"} | {method.__name__: method for method in methods}
+    generator = type("Generator", (base,), members)
     return model.model_json_schema(schema_generator=generator)
 
 

@@ -3,6 +3,7 @@ import { model } from '@holdfast/client';
 import { Prng, randomInteger } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
 import { compareDeclaration, type Declaration, migrate } from '@holdfast/migrate/node';
+import { hasCode } from '@holdfast/wire';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
@@ -182,6 +183,7 @@ async function evolve(seed: number): Promise<void> {
     const replaced = new Set<string>();
     for (const { name: file, text } of generated.files) {
       files[file] = text.replaceAll(/^-- holdfast:todo .*/gm, (gap) => {
+        if (gap.includes('the index is missing')) return '';
         const field = findField(gap.split(':')[1], name);
         replaced.add(field);
         const value = JSON.parse(JSON.stringify(createValue(next[field], ([first]) => first))) as unknown;
@@ -192,7 +194,15 @@ async function evolve(seed: number): Promise<void> {
     }
     await whileWriting(current, migrate(db, files, options));
     for (let i = 0; i < 2 * ROWS; i++) await write(choose([current, next]));
-    await whileWriting(next, migrate(db, files, { ...options, onRequest: true }));
+    const finish = (): Promise<number> => migrate(db, files, { ...options, onRequest: true });
+    const resolve = async (error: unknown): Promise<number> => {
+      // Both versions have changed a renamed field of some rows, and the user prefers the values of the new one.
+      if (rename.length === 0 || !hasCode(error, 'HF_SCHEMA_VIOLATION')) throw error;
+      const field = `_value.${quote(findField(rename[0].subject, name))}`;
+      await db.query(`UPDATE ${name} REMOVE ${field} WHERE ${field} IS NOT MISSING`);
+      return finish();
+    };
+    await whileWriting(next, finish().catch(resolve));
 
     expect(await compareDeclaration(db, declare(next), files, options)).toMatchObject({
       obstacles: [],
@@ -222,38 +232,59 @@ function isWritable(fields: Fields, value: Document): boolean {
   }
 }
 
-it('keeps what either version has written to a renamed field', async () => {
-  const [files, options] = [{} as Record<string, string>, { keyspace: 'renames' }];
-  const text = z.string().nullish();
-  const [Old, Next] = [z.object({ title: text }), z.object({ subject: text })];
-  const generate = async (own: z.ZodObject, rename: { subject: string; to: string }[]): Promise<void> => {
-    const generated = await compareDeclaration(db, { notes: { model: own } }, files, { ...options, rename });
-    for (const file of generated.files) files[file.name] = file.text;
-    await migrate(db, files, options);
-  };
-  const [old, next] = [Old, Next].map((own) => db.keyspace<Document>('notes', model(own)));
-  const changes: Record<string, [expected: Document, write: (key: string) => Promise<unknown>]> = {
-    'new-patch': [{}, (key) => next.patch(key, [{ op: 'remove', path: '/subject' }])],
-    'new-set': [{ subject: null }, (key) => next.set(key, { subject: null })],
-    'new-update': [{ subject: 'b' }, (key) => next.update(key, { subject: 'b' })],
-    'old-patch': [{}, (key) => old.patch(key, [{ op: 'remove', path: '/title' }])],
-    'old-set': [{ subject: 'b' }, (key) => old.set(key, { title: 'b' })],
-    'old-sql': [{ subject: null }, (key) => db.query('UPDATE notes SET title = NULL WHERE _key = $1', [key])],
-    'old-then-new': [
-      { subject: null },
-      (key) => old.set(key, { title: 'b' }).then(() => next.update(key, { subject: null })),
-    ],
-    'old-update': [{ subject: 'b' }, (key) => old.update(key, { title: 'b' })],
-    unchanged: [{ subject: 'a' }, () => Promise.resolve()],
-  };
-  await generate(Old, []);
-  for (const key of Object.keys(changes)) await old.set(key, { title: 'a' });
-  await generate(Next, [{ subject: 'notes.title', to: 'subject' }]);
-  for (const [key, [, write]] of Object.entries(changes)) await write(key);
-  await migrate(db, files, { ...options, onRequest: true });
-  const rows = await Array.fromAsync(db.keyspace('notes').scan(), ({ key, value }) => [key, value]);
-  expect(rows).toEqual(Object.entries(changes).map(([key, [expected]]) => [key, expected]));
-});
+it.for([
+  ['text', z.object, z.string(), 'a', 'b'],
+  [
+    'times',
+    z.looseObject,
+    z.iso.datetime({ offset: true }),
+    '2026-01-02T03:04:05+02:00',
+    '2026-01-02T03:04:06.0Z',
+  ],
+] as const)(
+  'keeps the %s that either version has written to a renamed field',
+  async ([name, toObject, type, a, b]) => {
+    const [files, options] = [{} as Record<string, string>, { keyspace: `renamed_${name}` }];
+    const create: (shape: z.ZodRawShape) => z.ZodObject = toObject;
+    const [Old, Next] = [create({ title: type.nullish() }), create({ subject: type.nullish() })];
+    const generate = async (own: z.ZodObject, rename: { subject: string; to: string }[]): Promise<void> => {
+      const generated = await compareDeclaration(db, { [name]: { model: own } }, files, {
+        ...options,
+        rename,
+      });
+      for (const file of generated.files) files[file.name] = file.text;
+      await migrate(db, files, options);
+    };
+    const [old, next] = [Old, Next].map((own) => db.keyspace<Document>(name, model(own)));
+    const changes: Record<string, [expected: Document, write: (key: string) => Promise<unknown>]> = {
+      both: [
+        { subject: a, title: b },
+        (key) => next.set(key, { subject: a }).then(() => old.update(key, { title: b })),
+      ],
+      'new-patch': [{}, (key) => next.patch(key, [{ op: 'remove', path: '/subject' }])],
+      'new-set': [{ subject: null }, (key) => next.set(key, { subject: null })],
+      'new-update': [{ subject: b }, (key) => next.update(key, { subject: b })],
+      'old-patch': [{}, (key) => old.patch(key, [{ op: 'remove', path: '/title' }])],
+      'old-set': [{ subject: b }, (key) => old.set(key, { title: b })],
+      'old-sql': [
+        { subject: null },
+        (key) => db.query(`UPDATE "${name}" SET title = NULL WHERE _key = $1`, [key]),
+      ],
+      'old-update': [{ subject: b }, (key) => old.update(key, { title: b })],
+      unchanged: [{ subject: a }, () => Promise.resolve()],
+    };
+    await generate(Old, []);
+    for (const key of Object.keys(changes)) await old.set(key, { title: a });
+    await generate(Next, [{ subject: `${name}.title`, to: 'subject' }]);
+    for (const [key, [, write]] of Object.entries(changes)) await write(key);
+    const finish = (): Promise<number> => migrate(db, files, { ...options, onRequest: true });
+    await expect(finish()).rejects.toThrow(/repair them first.*: both at "[^;]*$/);
+    const rows = await Array.fromAsync(db.keyspace(name).scan(), ({ key, value }) => [key, value]);
+    expect(rows).toEqual(Object.entries(changes).map(([key, [expected]]) => [key, expected]));
+    await next.set('both', { subject: b });
+    expect(await finish()).toBe(1);
+  },
+);
 
 it(
   'refuses no write of a running version, and leaves rows that fit the model',

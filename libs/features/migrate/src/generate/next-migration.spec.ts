@@ -18,8 +18,8 @@ const withIndexes = (...indexes: IndexDeclaration[]): KeyspaceState => ({
   indexes: new Map(indexes.map((index) => [index.name, formatIndex('users', index)])),
 });
 const users = (state?: KeyspaceState): Map<string, KeyspaceState> => new Map(state && [['users', state]]);
-const setSchema = (number: number): string =>
-  `ALTER KEYSPACE users SET SCHEMA FROM '000${number}_users.json';`;
+const setSchema = (number: number, suffix = ''): string =>
+  `ALTER KEYSPACE users SET SCHEMA FROM '000${number}_users${suffix}.json';`;
 
 function change(before?: KeyspaceState, after?: KeyspaceState, options: GenerateOptions = {}) {
   const sides = { declared: users(after), written: users(before), cluster: users(before) };
@@ -130,9 +130,11 @@ describe('drops', () => {
       { subject: 'users.a', candidates: ['b'] },
     ]);
     const copy = 'UPDATE users SET b = a, a_copied = a WHERE a IS NOT MISSING AND {v: b} = {v: a_copied};';
-    const removals = ['a', 'a_copied'].map(
-      (name) => `UPDATE users REMOVE ${name} WHERE ${name} IS NOT MISSING;`,
-    );
+    const removals = [
+      'UPDATE users REMOVE a WHERE a IS NOT MISSING AND ({v: a} = {v: b} OR {v: a} = {v: a_copied});',
+      'UPDATE users REMOVE a_copied WHERE a_copied IS NOT MISSING;',
+      setSchema(3, '.renamed'),
+    ];
     expect(evolve(old, next, { rename: { 'users.a': 'b' } })).toEqual([
       [setSchema(2), copy],
       [ON_REQUEST, copy, ...removals, setSchema(3)],
@@ -141,6 +143,30 @@ describe('drops', () => {
 });
 
 describe('conversions', () => {
+  it('gives no default to a row that the conversion has missed', () => {
+    const [old, next] = [object({ a: TEXT }, []), object({ b: { ...INTEGER, default: 3 } })];
+    expect(evolve(old, next, { rename: { 'users.a': 'b' } })[1]).toContain(
+      'UPDATE users SET b = 3 WHERE b IS MISSING AND a IS MISSING;',
+    );
+  });
+
+  it('removes a field only after the unique indexes are replaced', () => {
+    const declare = (name: string, ...fields: string[]): KeyspaceState => ({
+      ...withIndexes({ name, fields, unique: true }),
+      schema: JSON.stringify(object(Object.fromEntries(fields.map((field) => [field, TEXT])))),
+    });
+    const generated = change(declare('i', 'a', 'b'), declare('j', 'a'), {
+      drop: ['users.b', 'index:users.i'],
+    });
+    expect(listLines(generated)[1]).toEqual([
+      ON_REQUEST,
+      'CREATE UNIQUE INDEX j ON users (a);',
+      'DROP INDEX IF EXISTS i ON users;',
+      'UPDATE users REMOVE b WHERE b IS NOT MISSING;',
+      setSchema(3),
+    ]);
+  });
+
   it('removes a field only after the rows are checked, and only from those that have its successor', () => {
     const generated = change(withSchema(object({ price: TEXT })), withSchema(object({ cents: INTEGER })), {
       rename: { 'users.price': 'cents' },
@@ -148,12 +174,13 @@ describe('conversions', () => {
     expect(listLines(generated)[1]).toEqual([
       ON_REQUEST,
       GAP,
-      "ALTER KEYSPACE users SET SCHEMA FROM '0003_users.complete.json';",
+      setSchema(3, '.complete'),
       'UPDATE users REMOVE price WHERE price IS NOT MISSING AND cents IS NOT MISSING;',
+      setSchema(3, '.renamed'),
       setSchema(3),
     ]);
     expect(JSON.parse(generated.files['0003_users.complete.json'])).toEqual(
-      object({ cents: INTEGER, price: {} }, ['cents']),
+      object({ cents: INTEGER, price: TEXT }, ['cents']),
     );
   });
 });
@@ -191,7 +218,13 @@ describe('indexes', () => {
       [setSchema(2), GAP],
       [ON_REQUEST, GAP, setSchema(3), 'CREATE INDEX i ON users (at);'],
     ]);
-    expect(listLines(change({ ...time, indexes }, { ...text, indexes }))).toEqual([[GAP, setSchema(2)]]);
+    expect(listLines(change({ ...time, indexes }, { ...text, indexes }))).toEqual([
+      [GAP, 'DROP INDEX IF EXISTS i ON users;', setSchema(2)],
+      [ON_REQUEST, 'CREATE INDEX i ON users (at);'],
+    ]);
+    expect(listLines(change({ ...time, indexes }, text, { drop: ['index:users.i'] }))).toEqual([
+      ['DROP INDEX IF EXISTS i ON users;', setSchema(2)],
+    ]);
   });
 
   it('ignores the layout of a condition', () => {

@@ -1,6 +1,6 @@
 import { parseVerbatimJson } from '@holdfast/json';
-import { tokenize } from '@holdfast/query';
 import { Answers, type Decisions, type Question } from './answers.ts';
+import { listIndexChanges } from './index-changes.ts';
 import {
   DEFAULT_SETTINGS,
   EMPTY_KEYSPACE,
@@ -10,7 +10,7 @@ import {
   type Settings,
 } from './keyspace-state.ts';
 import { formatGap, isGap, listRowChanges, type RowChanges } from './row-changes.ts';
-import { addMember, Shapes } from './schema-shape.ts';
+import { addMember, NOTHING, type Shape, Shapes } from './schema-shape.ts';
 import { formatName, formatValue } from './sql-text.ts';
 
 /** A lower value of these settings can refuse writes. Their value 0 means no limit. */
@@ -143,6 +143,8 @@ type Line = string | { readonly keyspace: string; readonly schema: unknown; read
 interface SchemaChange extends Pick<RowChanges, 'retyped'> {
   readonly first: readonly Line[];
   readonly second: readonly Line[];
+  /** The end of the second one, if it removes fields. */
+  readonly removals: readonly Line[];
 }
 
 /** The statements of one migration, and the schemas that they set, by keyspace. A statement can depend on the number of its file. */
@@ -212,49 +214,17 @@ class Draft {
         );
     }
 
-    // An index takes the types of its fields from the schema, so it is dropped before a change of that, and created after it.
     const schema = this.#changeSchema(keyspace, before.schema, after.schema, isWritten);
     const getsSchema = before.schema === undefined && after.schema !== undefined;
-    const isRetyped = (text: string): boolean => hasField(text, schema.retyped);
-    const isLate = (text: string): boolean => getsSchema || isUnique(text) || isRetyped(text);
-    const drop = (name: string): string => `DROP INDEX IF EXISTS ${formatName(name)} ON ${table};`;
-    const getsUnique = [...after.indexes].some(
-      ([name, text]) => isUnique(text) && before.indexes.get(name) !== text,
+    const indexes = listIndexChanges(
+      keyspace,
+      [before, after],
+      { ...schema, getsSchema, isWritten },
+      this.answers,
     );
-    /** Unique indexes that stay until the new ones are built, because one of those can take over their rule. */
-    const replaced = new Set<string>();
-    for (const [name, old] of before.indexes) {
-      const next = after.indexes.get(name);
-      if (next === old) {
-        const task = `The index ${formatName(name)} keeps the types of its fields. Drop it here, and create it at the end of this change.`;
-        if (isRetyped(old)) first.push(formatGap(task));
-        continue;
-      }
-      this.answers.ask(`index:${table}.${formatName(name)}`);
-      // The previous version can need an index for its joins, and the next one can write what a unique index refuses.
-      const waits = next === undefined ? !isUnique(old) : isLate(next);
-      if (getsUnique && isUnique(old) && !getsSchema && !isRetyped(old)) replaced.add(name);
-      else (waits ? second : first).push(drop(name));
-    }
-    first.push(...schema.first);
-    second.push(...schema.second);
-    for (const [name, text] of after.indexes) {
-      if (replaced.has(name) && isUnique(text)) {
-        let spare = `${name}_next`;
-        while (before.indexes.has(spare) || after.indexes.has(spare)) spare += '_';
-        const interim = text.replace(`INDEX ${formatName(name)}`, () => `INDEX ${formatName(spare)}`);
-        second.push(`${interim};`, drop(name), `${text};`, drop(spare));
-        replaced.delete(name);
-      } else if (before.indexes.get(name) === text) {
-        if (!isWritten) first.push(`${text};`);
-      } else if (!replaced.has(name)) {
-        (isLate(text) ? second : first).push(`${text};`);
-      }
-    }
-    for (const name of replaced) {
-      const text = after.indexes.get(name);
-      second.push(drop(name), ...(text === undefined ? [] : [`${text};`]));
-    }
+    first.push(...indexes.early.drops, ...schema.first, ...indexes.early.builds);
+    // Whatever can fail because of the rows comes before the first removal, so that they can still be repaired.
+    second.push(...indexes.late.drops, ...schema.second, ...indexes.late.builds, ...schema.removals);
   }
 
   toFiles(name: string): Record<string, string> {
@@ -274,7 +244,7 @@ class Draft {
     isWritten: boolean,
   ): SchemaChange {
     const shapes = this.#shapes;
-    const nothing: SchemaChange = { first: [], second: [], retyped: [] };
+    const nothing: SchemaChange = { first: [], second: [], removals: [], retyped: [] };
     if (next === undefined) {
       if (old === undefined) return nothing;
       this.answers.ask(`schema:${formatName(keyspace)}`);
@@ -288,7 +258,7 @@ class Draft {
       return { ...nothing, second: [formatGap(task), final] };
     }
     const [a, b] = [shapes.parse(old), shapes.parse(next)];
-    const { backfills, removals, removed, retyped, temporary } = listRowChanges(
+    const { backfills, removals, removed, leftOver, retyped } = listRowChanges(
       keyspace,
       [a, b],
       shapes,
@@ -297,35 +267,26 @@ class Draft {
     if (shapes.includes(b, a, true)) {
       // The only gaps can be those of recursive parts, which the comparison of the whole has cleared.
       const statements = backfills.filter((line) => !isGap(line));
-      return { first: [final, ...statements], second: statements, retyped };
+      return { first: [final, ...statements], second: statements, removals: [], retyped };
     }
-    const between = temporary.reduce((shape, added) => addMember(shape, ...added), shapes.widen(a, b));
-    // The statement of a gap can miss rows, which can be repaired only while they have their old fields.
-    const complete = removed.reduce((shape, path) => addMember(shape, path, {}), b);
-    const check = { keyspace, schema: shapes.format(complete), suffix: '.complete' };
+    const allow = (shape: Shape, members: RowChanges['removed']): unknown =>
+      shapes.format(members.reduce((own, member) => addMember(own, ...member), shape));
+    const first = [{ keyspace, schema: allow(shapes.widen(a, b), removed) }, ...backfills];
+    if (removals.length === 0) return { first, second: [...backfills, final], removals, retyped };
+    const complete = { keyspace, schema: allow(b, removed), suffix: '.complete' };
+    const renamed = {
+      keyspace,
+      schema: allow(
+        b,
+        leftOver.map((path) => [path, NOTHING]),
+      ),
+      suffix: '.renamed',
+    };
     return {
-      first: [{ keyspace, schema: shapes.format(between) }, ...backfills],
-      second: [
-        ...backfills,
-        ...(removals.length > 0 && backfills.some(isGap) ? [check] : []),
-        ...removals,
-        final,
-      ],
+      first,
+      second: [...backfills, ...(backfills.some(isGap) ? [complete] : [])],
+      removals: [...removals, ...(leftOver.length > 0 ? [renamed] : []), final],
       retyped,
     };
   }
-}
-
-function isUnique(index: string): boolean {
-  return index.startsWith('CREATE UNIQUE');
-}
-
-/** Whether the statement of an index has one of these names in a field without a cast. */
-function hasField(index: string, names: readonly string[]): boolean {
-  const tokens = tokenize(index);
-  const start = tokens.findIndex(({ kind, text }) => kind === 'symbol' && text === '(');
-  return tokens.some(
-    ({ kind, text }, at) =>
-      at > start && kind !== 'string' && names.includes(text) && tokens[at + 1]?.text !== '::',
-  );
 }

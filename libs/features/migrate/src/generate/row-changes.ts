@@ -2,29 +2,35 @@ import type { Answers } from './answers.ts';
 import { findMember, type Shape, type Shapes } from './schema-shape.ts';
 import { formatField, formatName, formatValue } from './sql-text.ts';
 
+type Member = readonly [path: readonly string[], shape: Shape];
+
 /** The statements that bring rows from one schema to another. */
 export interface RowChanges {
   /** They can run while both versions of the application write, and can be repeated. */
   readonly backfills: string[];
   /** They run when the old version has stopped. */
   readonly removals: string[];
-  /** The fields that the removals are for. */
-  readonly removed: (readonly string[])[];
+  /** The fields that the removals are for, with their rules. Some exist only between the two migrations. */
+  readonly removed: Member[];
+  /** The old names of renamed fields, which stay in the rows whose value would be lost, if the new schema does not forbid them. */
+  readonly leftOver: (readonly string[])[];
   /** The names of the fields that become times, or cease to be. */
   readonly retyped: string[];
-  /** The fields that exist only between the two migrations, with their rules. */
-  readonly temporary: (readonly [path: readonly string[], shape: Shape])[];
 }
 
-const GAP = '-- holdfast:todo';
+const GAP = 'holdfast:todo';
 
 export function isGap(line: string): boolean {
-  return line.startsWith(GAP);
+  return line.startsWith(formatComment(GAP));
 }
 
 /** A comment that keeps `migrate` from running the file, until the user has replaced it. */
 export function formatGap(task: string): string {
-  return `${GAP} ${task.replaceAll(/\s/g, ' ')}`;
+  return formatComment(`${GAP} ${task}`);
+}
+
+function formatComment(text: string): string {
+  return `-- ${text.replaceAll(/\s/g, ' ')}`;
 }
 
 /** Compares two schemas field by field, and also within nested objects. A change without one obvious statement becomes a gap. */
@@ -34,7 +40,7 @@ export function listRowChanges(
   shapes: Shapes,
   answers: Answers,
 ): RowChanges {
-  const changes: RowChanges = { backfills: [], removals: [], removed: [], retyped: [], temporary: [] };
+  const changes: RowChanges = { backfills: [], removals: [], removed: [], leftOver: [], retyped: [] };
   const table = formatName(keyspace);
   const field = (path: readonly string[]): string => formatField(keyspace, path);
   const subject = (path: readonly string[]): string => [keyspace, ...path].map(formatName).join('.');
@@ -44,31 +50,29 @@ export function listRowChanges(
     return choices.length > 0 && choices.every(({ format }) => format === 'date' || format === 'date-time');
   };
 
-  /** @param successor the field that a row must have before it loses this one */
-  function remove(path: readonly string[], successor?: readonly string[]): void {
-    const present = [path, ...(successor ? [successor] : [])].map((one) => `${field(one)} IS NOT MISSING`);
-    changes.removals.push(`UPDATE ${table} REMOVE ${field(path)} WHERE ${present.join(' AND ')};`);
-    changes.removed.push(path);
+  function remove(member: Member, condition = ''): void {
+    const removed = field(member[0]);
+    changes.removals.push(`UPDATE ${table} REMOVE ${removed} WHERE ${removed} IS NOT MISSING${condition};`);
+    changes.removed.push(member);
   }
 
   /**
    * Both versions write until the second migration, so the old and the new field can differ either way. A third field keeps the value
-   * that was copied: while the new field still equals it, the old field is the one to follow.
+   * that was copied, and shows which of them has changed. If both have, no rule can tell the later one, so the old field stays.
    */
-  function copy([from, to, copied]: readonly string[], isOptional: boolean): void {
+  function copy(source: Member, path: readonly string[], spare: Member, isOptional: boolean): void {
+    const [from, to, copied] = [source[0], path, spare[0]].map(field);
     // Unlike the values themselves, these objects can be compared if a value is null or missing.
-    const isUntouched = `{v: ${to}} = {v: ${copied}}`;
+    const equal = (a: string, b: string): string => `{v: ${a}} = {v: ${b}}`;
     changes.backfills.push(
-      `-- While both versions run, neither sees what the other writes to ${from} or ${to}.`.replaceAll(
-        /\s/g,
-        ' ',
-      ),
-      `UPDATE ${table} SET ${to} = ${from}, ${copied} = ${from} WHERE ${from} IS NOT MISSING AND ${isUntouched};`,
+      `UPDATE ${table} SET ${to} = ${from}, ${copied} = ${from} WHERE ${from} IS NOT MISSING AND ${equal(to, copied)};`,
     );
     if (isOptional)
       changes.backfills.push(
-        `UPDATE ${table} REMOVE ${to}, ${copied} WHERE ${from} IS MISSING AND ${copied} IS NOT MISSING AND ${isUntouched};`,
+        `UPDATE ${table} REMOVE ${to}, ${copied} WHERE ${from} IS MISSING AND ${copied} IS NOT MISSING AND ${equal(to, copied)};`,
       );
+    remove(source, ` AND (${equal(from, to)} OR ${equal(from, copied)})`);
+    remove(spare);
   }
 
   function compare(old: Shape, next: Shape, path: readonly string[]): void {
@@ -91,31 +95,34 @@ export function listRowChanges(
       if (after.has(name)) continue;
       const path = [...parent, name];
       const target = answers.ask(subject(path), [...added]);
-      if (isTime(old)) changes.retyped.push(name);
       if (target !== undefined && added.delete(target)) sources.set(target, name);
-      else remove(path);
+      else remove([path, old]);
     }
     for (const [name, shape] of after) {
       const [path, source] = [[...parent, name], sources.get(name)];
-      const filled = [path];
       const old = findMember(a, source ?? name);
+      const filled = [path];
+      let unfilled = `${field(path)} IS MISSING${within}`;
       if (source !== undefined) {
         const from = [...parent, source];
+        unfilled += ` AND ${field(from)} IS MISSING`;
         if (shapes.includes(shape, old ?? {})) {
           let spare = `${source}_copied`;
           while (before.has(spare) || after.has(spare)) spare += '_';
-          const copied = [...parent, spare];
-          copy([from, path, copied].map(field), !wasRequired.has(source));
-          remove(from);
-          remove(copied);
-          changes.temporary.push([copied, shape]);
-          filled.push(copied);
+          filled.push([...parent, spare]);
+          copy([from, old ?? {}], path, [filled[1], shape], !wasRequired.has(source));
         } else {
           gap(
             `Convert ${subject(from)} to ${subject(path)}. Until the old version has stopped, it can change the former.`,
           );
-          remove(from, path);
+          remove([from, old ?? {}], ` AND ${field(path)} IS NOT MISSING`);
         }
+        changes.removals.push(
+          formatComment(
+            `A row that still has ${field(from)} stops this migration. Give ${field(path)} the right value there, and remove ${field(from)}.`,
+          ),
+        );
+        if (b.additionalProperties?.anyOf?.length !== 0) changes.leftOver.push(from);
       } else if (old !== undefined) {
         if (isTime(old) !== isTime(shape)) changes.retyped.push(name);
         compare(old, shape, path);
@@ -124,7 +131,7 @@ export function listRowChanges(
       // A query does not know the defaults of a model, so it would overlook the rows without an optional field.
       const needsDefault = becomesRequired || (added.has(name) && shape['default'] !== null);
       const fill = (value: string): string =>
-        `UPDATE ${table} SET ${filled.map((one) => `${field(one)} = ${value}`).join(', ')} WHERE ${field(path)} IS MISSING${within};`;
+        `UPDATE ${table} SET ${filled.map((one) => `${field(one)} = ${value}`).join(', ')} WHERE ${unfilled};`;
       if (needsDefault && 'default' in shape) changes.backfills.push(fill(formatValue(shape['default'])));
       else if (becomesRequired) gap(`Give ${subject(path)} a value: ${fill('…')}`);
     }

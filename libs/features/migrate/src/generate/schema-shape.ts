@@ -13,7 +13,7 @@ const STEP_CHARS = 64;
 const WITH_SCHEMAS = ['items', 'additionalProperties', 'propertyNames', 'prefixItems', 'allOf', 'anyOf'];
 const WITH_NAMED_SCHEMAS = ['properties', 'patternProperties'];
 const OMITTED = ['$schema', '$id', '$anchor', '$defs', 'definitions'];
-const NOTHING: Shape = { anyOf: [] };
+export const NOTHING: Shape = { anyOf: [] };
 
 /**
  * A JSON Schema without references, `const`, `oneOf`, boolean schemas, and annotations other than `default`. It allows at least what

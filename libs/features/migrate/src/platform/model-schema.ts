@@ -49,7 +49,9 @@ const TICK_MS = 2;
 export async function toJsonSchema(model: DeclaredModel): Promise<Record<string, unknown>> {
   const standard = (model as Partial<DeclaredModel> | undefined)?.['~standard'];
   if (typeof standard?.jsonSchema?.output !== 'function')
-    throw badRequest('a model is a schema of zod 4.2 or later, or another Standard JSON Schema');
+    throw badRequest(
+      'a model is a schema of zod 4.2 or later, but not of zod/mini, or another Standard JSON Schema',
+    );
   const defaults = new Map<object, string | undefined>();
   const override = ({ zodSchema, jsonSchema }: ZodPart): void => {
     fitToCodec({ zodSchema, jsonSchema });

@@ -1,0 +1,79 @@
+import { tokenize } from '@holdfast/query';
+import type { Answers } from './answers.ts';
+import type { KeyspaceState } from './keyspace-state.ts';
+import { formatGap } from './row-changes.ts';
+import { formatName } from './sql-text.ts';
+
+/** The statements of one migration that come before its schema, and those after it. An index takes its types from the schema. */
+interface IndexSteps {
+  readonly drops: string[];
+  readonly builds: string[];
+}
+
+interface Circumstances {
+  /** The names of the fields that become times, or cease to be. */
+  readonly retyped: readonly string[];
+  /** The second migration gives the keyspace its first schema. */
+  readonly getsSchema: boolean;
+  /** The files create the keyspace. Otherwise its existing indexes are written too. */
+  readonly isWritten: boolean;
+}
+
+/** The statements that lead from the indexes of one state to those of another, in the first and in the second migration. */
+export function listIndexChanges(
+  keyspace: string,
+  [{ indexes: before }, { indexes: after }]: readonly [KeyspaceState, KeyspaceState],
+  { retyped, getsSchema, isWritten }: Circumstances,
+  answers: Answers,
+): { readonly early: IndexSteps; readonly late: IndexSteps } {
+  const table = formatName(keyspace);
+  const [early, late]: IndexSteps[] = [0, 1].map(() => ({ drops: [], builds: [] }));
+  const drop = (name: string): string => `DROP INDEX IF EXISTS ${formatName(name)} ON ${table};`;
+  const isLate = (text: string): boolean => getsSchema || isUnique(text) || hasField(text, retyped);
+  const getsUnique = [...after].some(([name, text]) => isUnique(text) && before.get(name) !== text);
+  /** The indexes that stay until the new ones are built. */
+  const kept = new Set<string>();
+  for (const [name, old] of before) {
+    const next = after.get(name);
+    if (next !== old) answers.ask(`index:${table}.${formatName(name)}`);
+    if (hasField(old, retyped)) {
+      const task = `A field of ${formatName(name)} changes its type, so the index is missing until the second migration. Delete this comment to accept that.`;
+      early.drops.push(...(next === old || isUnique(old) ? [formatGap(task)] : []), drop(name));
+    } else if (next !== old) {
+      // The previous version can need an index for its joins. The next one can write what a unique index refuses, unless a new one
+      // takes over its rule.
+      const waits = (getsUnique && isUnique(old)) || (next === undefined ? !isUnique(old) : isLate(next));
+      if (waits && !getsSchema) kept.add(name);
+      else (waits ? late : early).drops.push(drop(name));
+    }
+  }
+  for (const [name, text] of after) {
+    if (kept.delete(name)) {
+      let spare = `${name}_next`;
+      while (before.has(spare) || after.has(spare)) spare += '_';
+      const steps = [drop(name), `${text};`];
+      const interim = text.replace(`INDEX ${formatName(name)}`, () => `INDEX ${formatName(spare)}`);
+      late.builds.push(...(isUnique(text) ? [`${interim};`, ...steps, drop(spare)] : steps));
+    } else if (before.get(name) !== text || hasField(text, retyped)) {
+      (isLate(text) ? late : early).builds.push(`${text};`);
+    } else if (!isWritten) {
+      early.builds.push(`${text};`);
+    }
+  }
+  late.builds.push(...[...kept].map(drop));
+  return { early, late };
+}
+
+function isUnique(index: string): boolean {
+  return index.startsWith('CREATE UNIQUE');
+}
+
+/** Whether the statement of an index has one of these names in a field without a cast. */
+function hasField(index: string, names: readonly string[]): boolean {
+  const tokens = tokenize(index);
+  const start = tokens.findIndex(({ kind, text }) => kind === 'symbol' && text === '(');
+  return tokens.some(
+    ({ kind, text }, at) =>
+      at > start && kind !== 'string' && names.includes(text) && tokens[at + 1]?.text !== '::',
+  );
+}

@@ -165,7 +165,8 @@ async function evolve(seed: number): Promise<void> {
         [old, quote(old)].includes(subject.slice(name.length + 1)),
       );
       const target = isOfRoot ? renamed.get(findField(subject, name)) : undefined;
-      return target !== undefined && candidates.includes(target) ? [{ subject, to: target }] : [];
+      const isSame = target !== undefined && next[target] === current[findField(subject, name)];
+      return isSame && candidates.includes(target) ? [{ subject, to: target }] : [];
     });
     const drop = questions
       .map(({ subject }) => subject)

@@ -143,10 +143,10 @@ describe('drops', () => {
 });
 
 describe('conversions', () => {
-  it('gives no default to a row that the conversion has missed', () => {
-    const [old, next] = [object({ a: TEXT }, []), object({ b: { ...INTEGER, default: 3 } })];
-    expect(evolve(old, next, { rename: { 'users.a': 'b' } })[1]).toContain(
-      'UPDATE users SET b = 3 WHERE b IS MISSING AND a IS MISSING;',
+  it('refuses to rename a field that needs one', () => {
+    const rename = { 'users.a': 'b' };
+    expect(() => evolve(object({ a: TEXT }), object({ b: INTEGER }), { rename })).toThrow(
+      'separate migrations',
     );
   });
 
@@ -167,16 +167,15 @@ describe('conversions', () => {
     ]);
   });
 
-  it('removes a field only after the rows are checked, and only from those that have its successor', () => {
+  it('removes a field only after the rows are checked', () => {
     const generated = change(withSchema(object({ price: TEXT })), withSchema(object({ cents: INTEGER })), {
-      rename: { 'users.price': 'cents' },
+      drop: ['users.price'],
     });
     expect(listLines(generated)[1]).toEqual([
       ON_REQUEST,
       GAP,
       setSchema(3, '.complete'),
-      'UPDATE users REMOVE price WHERE price IS NOT MISSING AND cents IS NOT MISSING;',
-      setSchema(3, '.renamed'),
+      'UPDATE users REMOVE price WHERE price IS NOT MISSING;',
       setSchema(3),
     ]);
     expect(JSON.parse(generated.files['0003_users.complete.json'])).toEqual(

@@ -1,3 +1,4 @@
+import { badRequest } from '@holdfast/wire';
 import type { Answers } from './answers.ts';
 import { findMember, type Shape, type Shapes } from './schema-shape.ts';
 import { formatField, formatName, formatValue } from './sql-text.ts';
@@ -33,7 +34,11 @@ function formatComment(text: string): string {
   return `-- ${text.replaceAll(/\s/g, ' ')}`;
 }
 
-/** Compares two schemas field by field, and also within nested objects. A change without one obvious statement becomes a gap. */
+/**
+ * Compares two schemas field by field, and also within nested objects. A change without one obvious statement becomes a gap.
+ *
+ * @throws HoldfastError `HF_BAD_REQUEST` for a renamed field that also needs a conversion
+ */
 export function listRowChanges(
   keyspace: string,
   schemas: readonly [old: Shape, next: Shape],
@@ -65,6 +70,7 @@ export function listRowChanges(
     // Unlike the values themselves, these objects can be compared if a value is null or missing.
     const equal = (a: string, b: string): string => `{v: ${a}} = {v: ${b}}`;
     changes.backfills.push(
+      formatComment(`While both versions run, neither sees what the other writes to ${from} or ${to}.`),
       `UPDATE ${table} SET ${to} = ${from}, ${copied} = ${from} WHERE ${from} IS NOT MISSING AND ${equal(to, copied)};`,
     );
     if (isOptional)
@@ -73,6 +79,11 @@ export function listRowChanges(
       );
     remove(source, ` AND (${equal(from, to)} OR ${equal(from, copied)})`);
     remove(spare);
+    changes.removals.push(
+      formatComment(
+        `A row that still has ${from} stops this migration. Give ${to} the right value there, and remove ${from}.`,
+      ),
+    );
   }
 
   function compare(old: Shape, next: Shape, path: readonly string[]): void {
@@ -106,22 +117,15 @@ export function listRowChanges(
       if (source !== undefined) {
         const from = [...parent, source];
         unfilled += ` AND ${field(from)} IS MISSING`;
-        if (shapes.includes(shape, old ?? {})) {
-          let spare = `${source}_copied`;
-          while (before.has(spare) || after.has(spare)) spare += '_';
-          filled.push([...parent, spare]);
-          copy([from, old ?? {}], path, [filled[1], shape], !wasRequired.has(source));
-        } else {
-          gap(
-            `Convert ${subject(from)} to ${subject(path)}. Until the old version has stopped, it can change the former.`,
+        // A conversion would be the user's statement, which cannot tell which version has written a row.
+        if (!shapes.includes(shape, old ?? {}))
+          throw badRequest(
+            `${subject(path)} does not accept all values of ${subject(from)}: rename the field and change its type in separate migrations`,
           );
-          remove([from, old ?? {}], ` AND ${field(path)} IS NOT MISSING`);
-        }
-        changes.removals.push(
-          formatComment(
-            `A row that still has ${field(from)} stops this migration. Give ${field(path)} the right value there, and remove ${field(from)}.`,
-          ),
-        );
+        let spare = `${source}_copied`;
+        while (before.has(spare) || after.has(spare)) spare += '_';
+        filled.push([...parent, spare]);
+        copy([from, old ?? {}], path, [filled[1], shape], !wasRequired.has(source));
         if (b.additionalProperties?.anyOf?.length !== 0) changes.leftOver.push(from);
       } else if (old !== undefined) {
         if (isTime(old) !== isTime(shape)) changes.retyped.push(name);

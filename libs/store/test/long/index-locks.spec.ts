@@ -165,6 +165,17 @@ describe('transactions that count by an index and insert', () => {
     },
   );
 
+  it('see each other within a group', async () => {
+    await start({ latency: { minMs: 40, meanMs: 0, spikes: 0, bandwidth: 1_000_000 } });
+    await addOldOrders(['ant', 'fox', 'owl', 'yak']);
+    // The one that arrives first is alone, and its row is in the intervals of only one pair.
+    const counts = ['ann', 'ann', 'bob', 'bob', 'cy', 'cy'].map((user, i) => {
+      db = cluster.newClient();
+      return order(user, `yak/${i}`);
+    });
+    expect((await cluster.settle(Promise.all(counts))).toSorted((a, b) => a - b)).toEqual([0, 0, 0, 1, 1, 1]);
+  });
+
   it('do not starve a write into an interval that they keep locked in turns', async () => {
     await start();
     await addOldOrders(['ant', 'fox', 'owl', 'yak']);

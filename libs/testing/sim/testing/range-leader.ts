@@ -27,7 +27,7 @@ export function leaderFrom({ servers }: StoreCluster, start: string): RangeLeade
 }
 
 /** The leader of the range that has this key of the default keyspace, and its replica. */
-export function findLeader({ servers }: StoreCluster, key: string) {
+export function findLeader({ servers }: Pick<StoreCluster, 'servers'>, key: string) {
   for (const server of servers) {
     const replica = server.node?.ranges.at(dataKey(DEFAULT_KEYSPACE.id, utf8(key)));
     if (replica?.isLeader === true) return { server, replica };

@@ -269,7 +269,7 @@ it.for([
       'old-set': [{ subject: b }, (key) => old.set(key, { title: b })],
       'old-sql': [
         { subject: null },
-        (key) => db.query(`UPDATE "${name}" SET title = NULL WHERE _key = $1`, [key]),
+        (key) => db.query(`UPDATE "${name}" SET title = NULL WHERE _key = $1`, [key]).all(),
       ],
       'old-update': [{ subject: b }, (key) => old.update(key, { title: b })],
       unchanged: [{ subject: a }, () => Promise.resolve()],

@@ -23,7 +23,7 @@ def parameters(member: Any) -> list[str]:
 
 
 def members(kind: type) -> dict[str, list[str]]:
-    found = {name: parameters(member) for name, member in inspect.getmembers(kind)}
+    found = {name: parameters(member) for name, member in inspect.getmembers(kind) if name[0] != "_"}
     for node in ast.walk(ast.parse(textwrap.dedent(inspect.getsource(kind)))):
         if isinstance(node, ast.Attribute) and ast.unparse(node.value) == "self":
             found.setdefault(node.attr, [])

@@ -38,14 +38,19 @@ function pageThatTells(): string {
   </script>`;
 }
 
+/** @returns what the process has written to its standard error so far */
 function start(
   program: string,
   args: readonly string[],
   environment: Readonly<Record<string, string>>,
-): void {
-  processes.push(
-    spawn(program, args, { cwd: directory, env: { ...process.env, ...environment }, stdio: 'ignore' }),
-  );
+): () => string {
+  const env = { ...process.env, ...environment };
+  const child = spawn(program, args, { cwd: directory, env, stdio: ['ignore', 'ignore', 'pipe'] });
+  processes.push(child);
+  let errors = '';
+  child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()));
+  child.on('exit', () => child.stderr.destroy());
+  return () => errors;
 }
 
 beforeAll(async () => {
@@ -85,7 +90,7 @@ it(
     await put('1', 'tea');
     writeFileSync(join(directory, 'server.mjs'), exampleIn('js'));
     writeFileSync(join(directory, 'page.html'), pageThatTells());
-    start(process.execPath, ['server.mjs'], {
+    const getErrors = start(process.execPath, ['server.mjs'], {
       PORT: String(pagePort),
       HOLDFAST_URL: cluster.gatewayUrl,
       HOLDFAST_TOKEN: cluster.rootKey,
@@ -95,7 +100,9 @@ it(
       'the page is served',
       WAIT_MS_MAX,
       async () => (await fetch(address).catch(() => undefined))?.ok,
-    );
+    ).catch((cause: unknown) => {
+      throw new Error(`the server on port ${pagePort} has printed: ${getErrors()}`, { cause });
+    });
     start(
       CHROMIUM ?? '',
       [

@@ -1,10 +1,10 @@
 import { type Client, HoldfastError } from '@holdfast/client';
-import { type Random, randomPick, rangeId } from '@holdfast/io';
+import { type Random, randomPick } from '@holdfast/io';
 import { Violation } from '../checkers/violation.ts';
 import { shuffled } from '../faults/nemesis.ts';
 import { grayFaults } from './gray-faults.ts';
 import { canSpareNode, disconnect } from './isolation.ts';
-import { RANGE_PREFIXES } from './range-prefixes.ts';
+import { findKeyLeader, RANGE_PREFIXES } from './range-prefixes.ts';
 import type { SimulatedCluster } from './simulated-cluster.ts';
 
 const FAULTS_PER_RUN = 2;
@@ -14,7 +14,7 @@ const PROGRESS_MS = 40_000;
 const ROUNDS = 4;
 const PAUSE_MS = 500;
 const OPTIONS = { deadlineMs: 5_000 };
-const KEYS = Array.from(RANGE_PREFIXES.values(), (prefix) => `${prefix}gray`);
+const KEYS = RANGE_PREFIXES.map((prefix) => `${prefix}gray`);
 
 /**
  * Requires progress *during* gray failures. Each fault hits a leader, and lasts until a client has made progress, so the heal
@@ -36,7 +36,7 @@ export async function checkGrayProgress(cluster: SimulatedCluster, random: Rando
     random,
     grayFaults(cluster, () => victim),
   ).slice(0, FAULTS_PER_RUN)) {
-    victim = cluster.findLeader(rangeId(randomPick(random, [...RANGE_PREFIXES.keys()]))) ?? victim;
+    victim = findKeyLeader(cluster, randomPick(random, KEYS))?.server ?? victim;
     const end = fault.begin(random);
     if (end === undefined) continue;
     // A node that is cut from a leader misses its splits, and then cannot divide a transaction (ADR 0150).

@@ -1,11 +1,11 @@
 import { text } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
-import { type Random, randomPick, rangeId } from '@holdfast/io';
+import { type Random, randomPick } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { type Coverage, Violation } from '../checkers/violation.ts';
 import { settled } from './final-state.ts';
 import { canSpareNode, disconnect, isolate } from './isolation.ts';
-import { RANGE_PREFIXES } from './range-prefixes.ts';
+import { findKeyLeader, RANGE_PREFIXES } from './range-prefixes.ts';
 import type { StoreCluster } from './store-cluster.ts';
 
 /** Machine numbers of the two clients, above those of the workloads. */
@@ -28,8 +28,7 @@ const ABSENT = 'no value';
 export async function staleLeader(cluster: StoreCluster, random: Random, coverage: Coverage): Promise<void> {
   if (!canSpareNode(cluster)) return;
   const { scheduler } = cluster;
-  const [range, prefix] = randomPick(random, [...RANGE_PREFIXES]);
-  const key = `${prefix}stale`;
+  const key = `${randomPick(random, RANGE_PREFIXES)}stale`;
   const [reader, writer] = [cluster.connect(READER), cluster.connect(WRITER)];
   const [readerHost, writerHost] = cluster.clientHosts.slice(-2);
   const write = async (client: DirectClient, value: string): Promise<boolean> => {
@@ -38,20 +37,20 @@ export async function staleLeader(cluster: StoreCluster, random: Random, coverag
   };
   // Both clients connect. A write without a response could still be applied after the last one.
   if (!(await write(writer, 'first')) || !(await write(reader, 'replaced'))) return;
-  const old = cluster.findLeader(rangeId(range));
+  const old = findKeyLeader(cluster, key);
   if (old === undefined) return;
-  const { host } = old.machine;
+  const { host } = old.server.machine;
   const others = [...cluster.serverHosts.filter((other) => other !== host), writerHost];
   const heals = [host, readerHost].map((here) => isolate(cluster, here, others));
   disconnect(cluster, host, others);
   if (await write(writer, 'latest')) {
-    if (old.node?.ranges.get(rangeId(range))?.isLeader === true) coverage.hit('old leader was read');
+    if (old.replica.isLeader) coverage.hit('old leader was read');
     const found = await settled(scheduler, Promise.all(strongReads(reader, key)), 'reads at an old leader');
     const stale = found.find((value) => value !== undefined && value !== 'latest');
     if (stale !== undefined)
       throw new Violation(
         'stale-read',
-        `node ${old.id} returns "${stale}" for ${key}, which was overwritten`,
+        `node ${old.server.id} returns "${stale}" for ${key}, which was overwritten`,
       );
   }
   for (const heal of heals) heal();

@@ -26,6 +26,7 @@ const EXPECTED: Readonly<Record<WorldName, readonly string[]>> = {
     'joint configuration entered',
     'replica removed',
     'leader elected',
+    'leader returned by a snapshot',
     'leader stepped down',
     'log suffix replaced',
     'not applied: bank',

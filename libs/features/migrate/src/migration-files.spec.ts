@@ -43,6 +43,13 @@ it.each([
   [{ '1.sql': 'DROP KEYSPACE a;\n-- migrate:up\nDROP KEYSPACE b' }, '1.sql:2: statements come before'],
 ])('refuses invalid files, case %#', (files, message) => expect(() => parse(files)).toThrow(message));
 
+it('reads files that begin with a byte order mark', () => {
+  const text = "ALTER KEYSPACE a SET SCHEMA FROM 's.json'";
+  expect(parse({ '1.sql': `\uFEFF${text}`, 's.json': '\uFEFF{}' })).toEqual(
+    parse({ '1.sql': text, 's.json': '{}' }),
+  );
+});
+
 describe('the conventions of other tools', () => {
   it.each([
     '1_a.down.sql',

@@ -25,11 +25,11 @@ export function listIndexChanges(
   [{ indexes: before }, { indexes: after }]: readonly [KeyspaceState, KeyspaceState],
   { retyped, getsSchema, isWritten }: Circumstances,
   answers: Answers,
-): { readonly early: IndexSteps; readonly late: IndexSteps } {
+): { readonly first: IndexSteps; readonly second: IndexSteps } {
   const table = formatName(keyspace);
-  const [early, late]: IndexSteps[] = [0, 1].map(() => ({ drops: [], builds: [] }));
+  const [first, second]: IndexSteps[] = [0, 1].map(() => ({ drops: [], builds: [] }));
   const drop = (name: string): string => `DROP INDEX IF EXISTS ${formatName(name)} ON ${table};`;
-  const isLate = (text: string): boolean => getsSchema || isUnique(text) || hasField(text, retyped);
+  const isSecond = (text: string): boolean => getsSchema || isUnique(text) || hasField(text, retyped);
   const getsUnique = [...after].some(([name, text]) => isUnique(text) && before.get(name) !== text);
   /** The indexes that stay until the new ones are built. */
   const kept = new Set<string>();
@@ -38,13 +38,13 @@ export function listIndexChanges(
     if (next !== old) answers.ask(`index:${table}.${formatName(name)}`);
     if (hasField(old, retyped)) {
       const task = `A field of ${formatName(name)} changes its type, so the index is missing until the second migration. Delete this comment to accept that.`;
-      early.drops.push(...(next === old || isUnique(old) ? [formatGap(task)] : []), drop(name));
+      first.drops.push(...(next === old || isUnique(old) ? [formatGap(task)] : []), drop(name));
     } else if (next !== old) {
       // The previous version can need an index for its joins. The next one can write what a unique index refuses, unless a new one
       // takes over its rule.
-      const waits = (getsUnique && isUnique(old)) || (next === undefined ? !isUnique(old) : isLate(next));
+      const waits = (getsUnique && isUnique(old)) || (next === undefined ? !isUnique(old) : isSecond(next));
       if (waits && !getsSchema) kept.add(name);
-      else (waits ? late : early).drops.push(drop(name));
+      else (waits ? second : first).drops.push(drop(name));
     }
   }
   for (const [name, text] of after) {
@@ -53,22 +53,22 @@ export function listIndexChanges(
       while (before.has(spare) || after.has(spare)) spare += '_';
       const steps = [drop(name), `${text};`];
       const interim = text.replace(`INDEX ${formatName(name)}`, () => `INDEX ${formatName(spare)}`);
-      late.builds.push(...(isUnique(text) ? [`${interim};`, ...steps, drop(spare)] : steps));
+      second.builds.push(...(isUnique(text) ? [`${interim};`, ...steps, drop(spare)] : steps));
     } else if (before.get(name) !== text || hasField(text, retyped)) {
-      (isLate(text) ? late : early).builds.push(`${text};`);
+      (isSecond(text) ? second : first).builds.push(`${text};`);
     } else if (!isWritten) {
-      early.builds.push(`${text};`);
+      first.builds.push(`${text};`);
     }
   }
-  late.builds.push(...[...kept].map(drop));
-  return { early, late };
+  second.builds.push(...[...kept].map(drop));
+  return { first, second };
 }
 
 function isUnique(index: string): boolean {
   return index.startsWith('CREATE UNIQUE');
 }
 
-/** Whether the statement of an index has one of these names in a field without a cast. */
+/** Whether the fields or the condition of an index have one of these names without a cast. A false match only costs a rebuild. */
 function hasField(index: string, names: readonly string[]): boolean {
   const tokens = tokenize(index);
   const start = tokens.findIndex(({ kind, text }) => kind === 'symbol' && text === '(');

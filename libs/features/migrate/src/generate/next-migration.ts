@@ -222,9 +222,9 @@ class Draft {
       { ...schema, getsSchema, isWritten },
       this.answers,
     );
-    first.push(...indexes.early.drops, ...schema.first, ...indexes.early.builds);
+    first.push(...indexes.first.drops, ...schema.first, ...indexes.first.builds);
     // Whatever can fail because of the rows comes before the first removal, so that they can still be repaired.
-    second.push(...indexes.late.drops, ...schema.second, ...indexes.late.builds, ...schema.removals);
+    second.push(...indexes.second.drops, ...schema.second, ...indexes.second.builds, ...schema.removals);
   }
 
   toFiles(name: string): Record<string, string> {

@@ -23,12 +23,11 @@ interface ZodPart {
 }
 
 interface ZodSchema extends ModelSchema {
-  readonly _zod: {
-    readonly def: {
-      readonly type: string;
-      readonly shape?: Readonly<Record<string, ZodSchema>>;
-      readonly checks?: readonly { readonly _zod: { readonly def: { readonly pattern?: RegExp } } }[];
-    };
+  readonly def: {
+    readonly type: string;
+    readonly shape?: Readonly<Record<string, ZodSchema>>;
+    /** Checks have no `def` of their own. `_zod.def` is the interface for libraries: https://zod.dev/packages/core. */
+    readonly checks?: readonly { readonly _zod: { readonly def: { readonly pattern?: RegExp } } }[];
   };
 }
 
@@ -68,7 +67,7 @@ export async function toJsonSchema(model: DeclaredModel): Promise<Record<string,
 
 /** Removes the rules that would refuse a value of the codec, and a default that the codec would refuse. */
 function fitToCodec({ zodSchema, jsonSchema }: ZodPart): void {
-  const { type, shape, checks = [] } = zodSchema._zod.def;
+  const { type, shape, checks = [] } = zodSchema.def;
   Object.assign(jsonSchema, WRITTEN_AS[type]);
   // JSON Schema has no flags for patterns, and unlike zod it has no tolerance for multiples.
   if (checks.some(({ _zod }) => /[ims]/.test(_zod.def.pattern?.flags ?? ''))) {

@@ -1,10 +1,9 @@
 import { execFile } from 'node:child_process';
-import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 import type { Pool } from 'pg';
-import { ROOT } from '../../root.ts';
+import { pythonWith } from '../../python-environment.ts';
 import { numberedKey, randomValue } from '../harness/benchmark-cluster.ts';
 import { percentile } from '../harness/statistics.ts';
 import type { HoldfastStore, Store } from '../harness/stores.ts';
@@ -39,7 +38,6 @@ type Row = readonly [key: string, value: { readonly n: number; readonly text: st
 /** PostgreSQL gets a bulk load in statements of this size. */
 const STATEMENT_ROWS = 1000;
 const GET_PAUSE_MS = 20;
-const VENV_PYTHON = join(ROOT, '.holdfast', 'python', 'bin', 'python');
 const SET_MANY = `
 import os, sys
 from holdfast_kv import Client
@@ -63,7 +61,10 @@ export const SCENES: Readonly<Record<string, Scene>> = {
   },
   python: {
     about: "Python's set_many of 10,000 rows of 1 KB, while another client loads 20,000",
-    prepare: onlyHoldfast((setting) => () => loadFromPython(setting, 10_000 * setting.scale)),
+    prepare: onlyHoldfast((setting) => {
+      const interpreter = pythonWith('client', ['anyio', 'httpx', 'sniffio']);
+      return () => loadFromPython(setting, interpreter, 10_000 * setting.scale);
+    }),
   },
   'updates-20': {
     about: '20 callers each run two UPDATEs of 1,000 rows of their own',
@@ -133,10 +134,10 @@ async function setAtOnce(setting: Setting, rows: number): Promise<Outcome> {
   return { rows, errors: await listErrors(calls), stored: { count: rows } };
 }
 
-async function loadFromPython(setting: Setting<HoldfastStore>, rows: number): Promise<Outcome> {
+async function loadFromPython(setting: Setting<HoldfastStore>, interpreter: string, rows: number): Promise<Outcome> {
   const { store, table } = setting;
   const python = promisify(execFile)(
-    existsSync(VENV_PYTHON) ? VENV_PYTHON : 'python3',
+    interpreter,
     ['-B', '-c', SET_MANY, store.url, table, String(rows)],
     { env: { ...process.env, TOKEN: ROOT_KEY, PYTHONPATH: join(store.root, 'sdks', 'python', 'src') } },
   );

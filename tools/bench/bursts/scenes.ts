@@ -134,13 +134,15 @@ async function setAtOnce(setting: Setting, rows: number): Promise<Outcome> {
   return { rows, errors: await listErrors(calls), stored: { count: rows } };
 }
 
-async function loadFromPython(setting: Setting<HoldfastStore>, interpreter: string, rows: number): Promise<Outcome> {
+async function loadFromPython(
+  setting: Setting<HoldfastStore>,
+  interpreter: string,
+  rows: number,
+): Promise<Outcome> {
   const { store, table } = setting;
-  const python = promisify(execFile)(
-    interpreter,
-    ['-B', '-c', SET_MANY, store.url, table, String(rows)],
-    { env: { ...process.env, TOKEN: ROOT_KEY, PYTHONPATH: join(store.root, 'sdks', 'python', 'src') } },
-  );
+  const python = promisify(execFile)(interpreter, ['-B', '-c', SET_MANY, store.url, table, String(rows)], {
+    env: { ...process.env, TOKEN: ROOT_KEY, PYTHONPATH: join(store.root, 'sdks', 'python', 'src') },
+  });
   const errors = await listErrors([python, load(setting, generateRows(2 * rows, 1000))]);
   return { rows: 3 * rows, errors, stored: { count: 3 * rows } };
 }

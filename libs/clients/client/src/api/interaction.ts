@@ -377,16 +377,12 @@ async function commit(
     ...intervals.flatMap((interval) => buildChecks(transport, interval)),
     ...statementReads.flatMap((read) => read.checks),
   ];
+  const first = checks.at(0) ?? success.at(0) ?? target ?? record?.check;
+  // Without a key there is no range to ask, so the reservation of an earlier attempt is left to expire.
+  if (first === undefined) return undefined;
   // A single strong read needs no check, except to end a reservation.
-  if (
-    isReadOnly &&
-    retryOf === undefined &&
-    checks.length <= 1 &&
-    statementReads.length === 0 &&
-    checks.every((check) => attempt.isPinnedBy(check))
-  )
-    return undefined;
-  const first = checks[0] ?? success[0] ?? target ?? record?.check;
+  const isSingleRead = checks.length === 1 && statementReads.length === 0 && attempt.isPinnedBy(checks[0]);
+  if (isReadOnly && isSingleRead && retryOf === undefined) return undefined;
   const requested: TransactionOperation = {
     kind: OpKind.transaction,
     keyspace: first.keyspace ?? '',

@@ -114,6 +114,19 @@ it.each([
   expect(waitMs).toBeLessThan(RESERVATION_MS / 2);
 });
 
+it.each([2, 3, 4])('ends with a function that no longer reads after %i conflicts', async (conflicts) => {
+  let attempts = 0;
+  const result = db.transaction(async (tx) => {
+    if (++attempts > conflicts) return 'given up';
+    await tx.in(rowsOf(db)).get('hot');
+    await rowsOf(others[0]).set('hot', { n: attempts }, { deadlineMs: 1000 });
+    tx.in(rowsOf(db)).set('z', { n: attempts });
+    return 'written';
+  });
+  expect(await cluster.settle(result)).toBe('given up');
+  await cluster.settle(rowsOf(others[0]).set('hot', { n: 0 }));
+});
+
 it('ends a reservation for which too many writes wait, and keeps their order', async () => {
   const writeAll = () =>
     Promise.all(Array.from({ length: 200 }, (_, n) => rowsOf(others[0]).set('hot', { n })));

@@ -124,13 +124,17 @@ export class TableRegisters extends TableWorkload<RegisterCall, RegisterResult> 
   async #readStream(): Promise<{ readonly records: readonly StreamRecord[]; readonly isTrimmed: boolean }> {
     const send = async <Output>(operation: string, input: object): Promise<Output> =>
       (await persistently(() => this.sdk.send<Output>(operation, input, 'DynamoDBStreams'))) as Output;
-    const { TableDescription } = await this.send<{ TableDescription: { LatestStreamArn: string } }>(
-      'UpdateTable',
-      {
-        StreamSpecification: { StreamEnabled: false },
+    const isShortOfSpace = (): boolean => this.coverage.count('node short of space') > 0;
+    await this.send('UpdateTable', { StreamSpecification: { StreamEnabled: false } }).catch(
+      (error: unknown) => {
+        // A stream with a gap counts as disabled already. Its reader must still be told of the gap.
+        const isDisabled =
+          error instanceof DynamoDbError && error.message.includes('not have an enabled stream');
+        if (!isDisabled || !isShortOfSpace()) throw error;
       },
     );
-    const StreamArn = TableDescription.LatestStreamArn;
+    const { Table } = await this.send<{ Table: { LatestStreamArn: string } }>('DescribeTable', {});
+    const StreamArn = Table.LatestStreamArn;
     const { StreamDescription } = await send<{ StreamDescription: { Shards: { ShardId: string }[] } }>(
       'DescribeStream',
       { StreamArn },
@@ -148,7 +152,7 @@ export class TableRegisters extends TableWorkload<RegisterCall, RegisterResult> 
         Limit: 50,
       }).catch((error: unknown) => {
         const isGap = error instanceof DynamoDbError && error.type === 'TrimmedDataAccessException';
-        if (!isGap || this.coverage.count('node short of space') === 0) throw error;
+        if (!isGap || !isShortOfSpace()) throw error;
       });
       if (page === undefined) return { records, isTrimmed: true };
       records.push(...page.Records);

@@ -92,8 +92,14 @@ it('counts the violating rows, and renames a field only on the word of the user'
     out: 'users: 250 of 250 rows violate the new schema\n',
     err: expect.stringContaining('--drop users.nick, or --rename users.nick=handle') as string,
   });
-  expect(await run('new', ['--rename', 'users.nick=handle'])).toMatchObject({ code: 0 });
-  await holdfast(['migrate', directory]);
+  expect(await run('new', ['--rename', 'users.nick=handle'])).toMatchObject({
+    code: 0,
+    err: expect.stringContaining('needs downtime') as string,
+  });
+  expect(await holdfast(['migrate', directory])).toMatchObject({
+    code: 1,
+    err: expect.stringContaining('stop the old version') as string,
+  });
   expect(await run('check')).toMatchObject({ code: 1 });
   await holdfast(['migrate', directory, '--on-request']);
   expect(await run('check')).toMatchObject({ code: 0 });

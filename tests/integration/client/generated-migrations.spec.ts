@@ -2,10 +2,14 @@
 import { model } from '@holdfast/client';
 import { Prng, randomInteger } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
-import { compareDeclaration, type Declaration, migrate } from '@holdfast/migrate/node';
-import { hasCode } from '@holdfast/wire';
+import {
+  compareDeclaration,
+  type CompareDeclarationOptions,
+  type Declaration,
+  migrate,
+} from '@holdfast/migrate/node';
 import fc from 'fast-check';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
@@ -34,6 +38,7 @@ const VERSIONS = 6;
 const ROWS = 12;
 /** Each change of a schema with times waits for a second. */
 const TIMEOUT_MS = 600_000;
+const STOP_FIRST = /stop the old version of the application/;
 
 let cluster: InProcessCluster;
 let db: Awaited<ReturnType<typeof connect>>;
@@ -119,6 +124,7 @@ async function evolve(seed: number): Promise<void> {
   const [name, options] = [`app${++runs}`, { keyspace: `records${runs}` }];
   const files: Record<string, string> = {};
   const open = (fields: Fields) => db.keyspace<Document>(name, model(toModel(fields)));
+  const scan = () => Array.fromAsync(db.keyspace<Document>(name).scan());
   const declare = (fields: Fields): Declaration => {
     const indexed = Object.keys(fields).filter((one) => fields[one].type === 'integer');
     const indexes = indexed.map(
@@ -165,18 +171,16 @@ async function evolve(seed: number): Promise<void> {
         [old, quote(old)].includes(subject.slice(name.length + 1)),
       );
       const target = isOfRoot ? renamed.get(findField(subject, name)) : undefined;
-      const isSame = target !== undefined && next[target] === current[findField(subject, name)];
-      return isSame && candidates.includes(target) ? [{ subject, to: target }] : [];
+      return target !== undefined && candidates.includes(target) ? [{ subject, to: target }] : [];
     });
     const drop = questions
       .map(({ subject }) => subject)
       .filter((one) => !rename.some(({ subject }) => subject === one));
-    const generated = await compareDeclaration(db, declare(next), files, {
-      ...options,
-      drop,
-      rename,
-    });
-    const rows = await Array.fromAsync(db.keyspace<Document>(name).scan());
+    const compare = () => compareDeclaration(db, declare(next), files, { ...options, drop, rename });
+    // A renamed object can have lost fields, about which only the second comparison asks.
+    drop.push(...(await compare()).questions.map(({ subject }) => subject));
+    const generated = await compare();
+    let rows = await scan();
     const fits = ({ value }: { readonly value: Document }): boolean => isWritable(next, value);
     expect(violations.at(0)?.invalidRows ?? 0).toBe(rows.filter((row) => !fits(row)).length);
 
@@ -193,33 +197,36 @@ async function evolve(seed: number): Promise<void> {
           : '';
       });
     }
-    await whileWriting(current, migrate(db, files, options));
-    for (let i = 0; i < 2 * ROWS; i++) await write(choose([current, next]));
+    const start = (): Promise<number> => migrate(db, files, options);
     const finish = (): Promise<number> => migrate(db, files, { ...options, onRequest: true });
-    const resolve = async (error: unknown): Promise<number> => {
-      // Both versions have changed a renamed field of some rows, and the user prefers the values of the new one.
-      if (rename.length === 0 || !hasCode(error, 'HF_SCHEMA_VIOLATION')) throw error;
-      const field = `_value.${quote(findField(rename[0].subject, name))}`;
-      await db.query(`UPDATE ${name} REMOVE ${field} WHERE ${field} IS NOT MISSING`);
-      return finish();
-    };
-    await whileWriting(next, finish().catch(resolve));
+    if (rename.length === 0) {
+      await whileWriting(current, start());
+      for (let i = 0; i < 2 * ROWS; i++) await write(choose([current, next]));
+      await whileWriting(next, finish());
+    } else {
+      // A rename runs after the last write of one version, and before the first of the other.
+      await whileWriting(current, expect(start()).rejects.toThrow(STOP_FIRST));
+      rows = await scan();
+      await finish();
+    }
 
     expect(await compareDeclaration(db, declare(next), files, options)).toMatchObject({
       obstacles: [],
       differences: [],
       files: [],
     });
-    const migrated = await Array.fromAsync(db.keyspace<Document>(name).scan());
+    const migrated = await scan();
     expect(migrated.filter((row) => !fits(row))).toEqual([]);
-    // No writer touches the first row, so it must have kept its values.
-    for (const [field, value] of Object.entries(rows[0].value)) {
-      const target = rename.find(({ subject }) => findField(subject, name) === field)?.to ?? field;
-      const isKept =
-        target in next &&
-        !replaced.has(target) &&
-        (next[target] === current[field] || typeof value !== 'object');
-      if (isKept) expect(migrated[0].value[target], field).toEqual(value);
+    // No writer touches the first row, nor any row during a rename, so they must have kept their values.
+    for (const [i, row] of (rename.length === 0 ? rows.slice(0, 1) : rows).entries()) {
+      for (const [field, value] of Object.entries(row.value)) {
+        const target = rename.find(({ subject }) => findField(subject, name) === field)?.to ?? field;
+        const isKept =
+          target in next &&
+          !replaced.has(target) &&
+          (next[target] === current[field] || typeof value !== 'object');
+        if (isKept) expect(migrated[i].value[target], field).toEqual(value);
+      }
     }
     current = next;
   }
@@ -233,59 +240,115 @@ function isWritable(fields: Fields, value: Document): boolean {
   }
 }
 
-it.for([
-  ['text', z.object, z.string(), 'a', 'b'],
-  [
-    'times',
-    z.looseObject,
-    z.iso.datetime({ offset: true }),
-    '2026-01-02T03:04:05+02:00',
-    '2026-01-02T03:04:06.0Z',
-  ],
-] as const)(
-  'keeps the %s that either version has written to a renamed field',
-  async ([name, toObject, type, a, b]) => {
-    const [files, options] = [{} as Record<string, string>, { keyspace: `renamed_${name}` }];
-    const create: (shape: z.ZodRawShape) => z.ZodObject = toObject;
-    const [Old, Next] = [create({ title: type.nullish() }), create({ subject: type.nullish() })];
-    const generate = async (own: z.ZodObject, rename: { subject: string; to: string }[]): Promise<void> => {
-      const generated = await compareDeclaration(db, { [name]: { model: own } }, files, {
+/** An application with one keyspace, and its migration files. */
+function createApplication() {
+  const [name, options] = [`app${++runs}`, { keyspace: `records${runs}` }];
+  const files: Record<string, string> = {};
+  return {
+    name,
+    rows: db.keyspace<Document>(name),
+    /** @param statement takes the place of each gap */
+    async generate(declared: Declaration[string], decisions: CompareDeclarationOptions = {}, statement = '') {
+      const generated = await compareDeclaration(db, { [name]: declared }, files, {
         ...options,
-        rename,
+        ...decisions,
       });
-      for (const file of generated.files) files[file.name] = file.text;
-      await migrate(db, files, options);
-    };
-    const [old, next] = [Old, Next].map((own) => db.keyspace<Document>(name, model(own)));
-    const changes: Record<string, [expected: Document, write: (key: string) => Promise<unknown>]> = {
-      both: [
-        { subject: a, title: b },
-        (key) => next.set(key, { subject: a }).then(() => old.update(key, { title: b })),
-      ],
-      'new-patch': [{}, (key) => next.patch(key, [{ op: 'remove', path: '/subject' }])],
-      'new-set': [{ subject: null }, (key) => next.set(key, { subject: null })],
-      'new-update': [{ subject: b }, (key) => next.update(key, { subject: b })],
-      'old-patch': [{}, (key) => old.patch(key, [{ op: 'remove', path: '/title' }])],
-      'old-set': [{ subject: b }, (key) => old.set(key, { title: b })],
-      'old-sql': [
-        { subject: null },
-        (key) => db.query(`UPDATE "${name}" SET title = NULL WHERE _key = $1`, [key]).all(),
-      ],
-      'old-update': [{ subject: b }, (key) => old.update(key, { title: b })],
-      unchanged: [{ subject: a }, () => Promise.resolve()],
-    };
-    await generate(Old, []);
-    for (const key of Object.keys(changes)) await old.set(key, { title: a });
-    await generate(Next, [{ subject: `${name}.title`, to: 'subject' }]);
-    for (const [key, [, write]] of Object.entries(changes)) await write(key);
-    const finish = (): Promise<number> => migrate(db, files, { ...options, onRequest: true });
-    await expect(finish()).rejects.toThrow(/repair them first.*: both at "[^;]*$/);
-    const rows = await Array.fromAsync(db.keyspace(name).scan(), ({ key, value }) => [key, value]);
-    expect(rows).toEqual(Object.entries(changes).map(([key, [expected]]) => [key, expected]));
-    await next.set('both', { subject: b });
-    expect(await finish()).toBe(1);
-  },
-);
+      expect(generated.questions).toEqual([]);
+      for (const file of generated.files)
+        files[file.name] = file.text.replaceAll(/^-- holdfast:todo .*/gm, statement);
+    },
+    migrate: (onRequest = false) => migrate(db, files, { ...options, onRequest }),
+    read: () => Array.fromAsync(db.keyspace<Document>(name).scan(), ({ value }) => value),
+  };
+}
+
+describe('a rename', () => {
+  it.for([
+    ['text', z.object, z.string(), 'a', 'b'],
+    [
+      'times',
+      z.looseObject,
+      z.iso.datetime({ offset: true }),
+      '2026-01-02T03:04:05+02:00',
+      '2026-01-02T03:04:06.0Z',
+    ],
+  ] as const)('of %s waits until the old version has stopped', async ([, toObject, type, a, b]) => {
+    const create: (shape: z.ZodRawShape) => z.ZodObject = toObject;
+    const declare = (field: string) => ({
+      model: create({ [field]: type.nullish() }),
+      indexes: { one: { fields: [field], unique: true } },
+    });
+    const app = createApplication();
+    await app.generate(declare('title'));
+    await app.migrate();
+    await app.rows.set('1', { title: a });
+    await app.generate(declare('subject'), {
+      drop: [`index:${app.name}.one`],
+      rename: [{ subject: `${app.name}.title`, to: 'subject' }],
+    });
+    await expect(app.migrate()).rejects.toThrow(STOP_FIRST);
+    expect(await app.read()).toEqual([{ title: a }]);
+
+    for (const [i, value] of [{ title: b }, { title: a }, { title: null }, {}].entries())
+      await app.rows.set(String(i + 1), value);
+    expect(await app.migrate(true)).toBe(2);
+    expect(await app.read()).toEqual([{ subject: b }, { subject: a }, { subject: null }, {}]);
+    await expect(app.rows.set('5', { subject: a })).rejects.toMatchObject({ code: 'HF_NOT_UNIQUE' });
+  });
+
+  it('moves nothing while a row has both fields', async () => {
+    const app = createApplication();
+    const declare = (field: string) => ({
+      model: z.object({ meta: z.looseObject({ [field]: z.string().optional() }).nullable() }),
+    });
+    await app.generate(declare('title'));
+    await app.migrate();
+    const rows = [{ meta: { title: 'a' } }, { meta: { title: 'b', subject: 'c' } }, { meta: null }];
+    for (const [i, row] of rows.entries()) await app.rows.set(`row-${i}`, row);
+    await app.generate(declare('subject'), {
+      rename: [{ subject: `${app.name}.meta.title`, to: 'subject' }],
+    });
+    await expect(app.migrate(true)).rejects.toThrow(/row-1/);
+    expect(await app.read()).toEqual(rows);
+    await app.rows.set('row-1', { meta: { title: 'b' } });
+    await app.migrate(true);
+    expect(await app.read()).toEqual([{ meta: { subject: 'a' } }, { meta: { subject: 'b' } }, rows[2]]);
+  });
+
+  it('does not widen a partial unique index, and converts each value once', async () => {
+    const app = createApplication();
+    const declare = (field: string, type: z.ZodType) => ({
+      model: z.object({ mail: z.string(), [field]: type.optional() }),
+      indexes: { free: { fields: ['mail'], unique: true, where: `${field} IS MISSING` } },
+    });
+    await app.generate(declare('price', z.number()));
+    await app.migrate();
+    for (const [i, row] of [{ price: 1.5 }, { price: 2 }, {}].entries())
+      await app.rows.set(String(i), { mail: 'm', ...row });
+    await app.generate(
+      declare('cents', z.int()),
+      { drop: [`index:${app.name}.free`], rename: [{ subject: `${app.name}.price`, to: 'cents' }] },
+      `UPDATE ${app.name} SET cents = cents * 100 WHERE cents IS NOT MISSING;`,
+    );
+    await app.migrate(true);
+    expect((await app.read()).map((row) => row['cents'])).toEqual([150, 200, undefined]);
+  });
+});
+
+it('keeps a new field if the old version updates a row, or its model keeps unknown fields', async () => {
+  const app = createApplication();
+  const Old = z.object({ title: z.string() });
+  await app.generate({ model: Old });
+  await app.migrate();
+  await app.generate({ model: Old.extend({ priority: z.int().default(3) }) });
+  await app.migrate();
+  for (const key of ['1', '2']) await app.rows.set(key, { title: 'a', priority: 1 });
+  await db.keyspace(app.name, model(Old)).update('1', { title: 'b' });
+  const loose = db.keyspace(app.name, model(Old.loose()));
+  await loose.set('2', { ...(await loose.get('2'))?.value, title: 'b' });
+  await app.migrate(true);
+  expect(await app.read()).toEqual([1, 2].map(() => ({ title: 'b', priority: 1 })));
+});
 
 it(
   'refuses no write of a running version, and leaves rows that fit the model',

@@ -50,13 +50,14 @@ export function addGenerateCommands(addCommand: (name: string) => Command, outpu
       const { name, json } = options;
       const decisions = { drop: [...(options.drop ?? [])], rename: (options.rename ?? []).map(parseRename) };
       let result = await compare(directory, options, { name, ...decisions, countViolations: true });
-      const { obstacles, violations, questions } = result;
+      const { obstacles, violations } = result;
       for (const { keyspace, rows, invalidRows, complete } of json === true ? [] : violations)
         output.line(
           `${keyspace}: ${invalidRows} of ${complete ? '' : 'the first '}${rows} rows violate the new schema`,
         );
-      if (questions.length > 0) {
-        await ask(questions, decisions, output);
+      // The rename of an object can raise questions about its fields.
+      while (result.questions.length > 0) {
+        await ask(result.questions, decisions, output);
         result = await compare(directory, options, { name, ...decisions });
       }
       if (result.files.length > 0) await mkdir(directory, { recursive: true });
@@ -67,6 +68,8 @@ export function addGenerateCommands(addCommand: (name: string) => Command, outpu
         output.line(line);
       if (result.files.some(({ text }) => text.includes('-- holdfast:todo')))
         output.note('replace each comment "-- holdfast:todo" before you apply its migration');
+      if (decisions.rename.length > 0 && result.files.length > 0)
+        output.note('a rename needs downtime: stop the application, and apply it with --on-request');
       if (obstacles.length + result.differences.length === 0) output.line('nothing differs');
     });
 

@@ -38,8 +38,9 @@ def _run_new(db: Client, args: argparse.Namespace) -> None:
     for count in [] if args.json else first.violations:
         rows = count.rows if count.complete else f"the first {count.rows}"
         print(f"{count.keyspace}: {count.invalid_rows} of {rows} rows violate the new schema")
-    if first.questions:
-        _ask(first.questions, decisions["drop"], decisions["rename"])
+    # The rename of an object can raise questions about its fields.
+    while result.questions:
+        _ask(result.questions, decisions["drop"], decisions["rename"])
         result = dataclasses.replace(_compare(db, args, **decisions), violations=first.violations)
     for name, text in result.files.items():
         Path(args.directory).mkdir(parents=True, exist_ok=True)
@@ -47,6 +48,8 @@ def _run_new(db: Client, args: argparse.Namespace) -> None:
             file.write(text)
     if any("-- holdfast:todo" in text for text in result.files.values()):
         print('replace each comment "-- holdfast:todo" before you apply its migration', file=sys.stderr)
+    if decisions["rename"] and result.files:
+        print("a rename needs downtime: stop the application, and apply it with --on-request", file=sys.stderr)
     paths = [str(Path(args.directory, name)) for name in result.files]
     _print(args, result, result.obstacles + paths or ["nothing differs"])
     if result.obstacles:

@@ -50,7 +50,9 @@ export const comparisonRequestSchema = z.strictObject({
     .array(z.strictObject({ subject, to: subject }))
     .max(DECLARED_MAX)
     .optional()
-    .describe('The fields that have a new name.'),
+    .describe(
+      'The fields that have a new name. The application must be stopped for the migrations of a rename.',
+    ),
   count_violations: z
     .boolean()
     .optional()

@@ -25,6 +25,11 @@ export class Answers {
     this.#decisions = decisions;
   }
 
+  /** Whether a field gets a new name, so that the two versions of the application cannot run together. */
+  get hasRenames(): boolean {
+    return Object.keys(this.#decisions.rename ?? {}).length > 0;
+  }
+
   /** @returns the new name; undefined for a drop, or without a decision @throws HoldfastError `HF_BAD_REQUEST` */
   ask(subject: string, candidates: readonly string[] = []): string | undefined {
     const { drop = [], rename = {} } = this.#decisions;

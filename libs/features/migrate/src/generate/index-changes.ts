@@ -13,6 +13,8 @@ interface IndexSteps {
 interface Circumstances {
   /** The names of the fields that become times, or cease to be. */
   readonly retyped: readonly string[];
+  /** The old and new names of renamed fields. A row that loses a field can begin to match the condition of a unique index. */
+  readonly moved: readonly string[];
   /** The second migration gives the keyspace its first schema. */
   readonly getsSchema: boolean;
   /** The files create the keyspace. Otherwise its existing indexes are written too. */
@@ -23,22 +25,24 @@ interface Circumstances {
 export function listIndexChanges(
   keyspace: string,
   [{ indexes: before }, { indexes: after }]: readonly [KeyspaceState, KeyspaceState],
-  { retyped, getsSchema, isWritten }: Circumstances,
+  { retyped, moved, getsSchema, isWritten }: Circumstances,
   answers: Answers,
 ): { readonly first: IndexSteps; readonly second: IndexSteps } {
   const table = formatName(keyspace);
   const [first, second]: IndexSteps[] = [0, 1].map(() => ({ drops: [], builds: [] }));
   const drop = (name: string): string => `DROP INDEX IF EXISTS ${formatName(name)} ON ${table};`;
-  const isSecond = (text: string): boolean => getsSchema || isUnique(text) || hasField(text, retyped);
+  const isRebuilt = (text: string): boolean => hasField(text, [...retyped, ...moved]);
+  const isSecond = (text: string): boolean => getsSchema || isUnique(text) || isRebuilt(text);
   const getsUnique = [...after].some(([name, text]) => isUnique(text) && before.get(name) !== text);
   /** The indexes that stay until the new ones are built. */
   const kept = new Set<string>();
   for (const [name, old] of before) {
     const next = after.get(name);
     if (next !== old) answers.ask(`index:${table}.${formatName(name)}`);
-    if (hasField(old, retyped)) {
+    if (isRebuilt(old)) {
       const task = `A field of ${formatName(name)} changes its type, so the index is missing until the second migration. Delete this comment to accept that.`;
-      first.drops.push(...(next === old || isUnique(old) ? [formatGap(task)] : []), drop(name));
+      const isMissed = !answers.hasRenames && (next === old || isUnique(old));
+      first.drops.push(...(isMissed ? [formatGap(task)] : []), drop(name));
     } else if (next !== old) {
       // The previous version can need an index for its joins. The next one can write what a unique index refuses, unless a new one
       // takes over its rule.
@@ -54,7 +58,7 @@ export function listIndexChanges(
       const steps = [drop(name), `${text};`];
       const interim = text.replace(`INDEX ${formatName(name)}`, () => `INDEX ${formatName(spare)}`);
       second.builds.push(...(isUnique(text) ? [`${interim};`, ...steps, drop(spare)] : steps));
-    } else if (before.get(name) !== text || hasField(text, retyped)) {
+    } else if (before.get(name) !== text || isRebuilt(text)) {
       (isSecond(text) ? second : first).builds.push(`${text};`);
     } else if (!isWritten) {
       first.builds.push(`${text};`);

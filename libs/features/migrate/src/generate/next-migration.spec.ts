@@ -123,33 +123,40 @@ describe('drops', () => {
   ])('refuses the decisions %j', (options) => {
     expect(() => evolve(object({ a: TEXT, b: TEXT }), object({ c: TEXT }), options)).toThrow(/cannot be/);
   });
+});
 
-  it('copies a renamed field, and removes the old one on request', () => {
+describe('renames', () => {
+  const rename = { 'users.a': 'b' };
+  const MOVE = 'UPDATE users SET b = a REMOVE a WHERE a IS NOT MISSING;';
+
+  it('moves a field on request, ahead of an ordinary migration that makes other runs fail', () => {
     const [old, next] = [object({ a: TEXT }), object({ b: { ...TEXT, default: 'x' } })];
     expect(change(withSchema(old), withSchema(next)).questions).toEqual([
       { subject: 'users.a', candidates: ['b'] },
     ]);
-    const copy = 'UPDATE users SET b = a, a_copied = a WHERE a IS NOT MISSING AND {v: b} = {v: a_copied};';
-    const removals = [
-      'UPDATE users REMOVE a WHERE a IS NOT MISSING AND ({v: a} = {v: b} OR {v: a} = {v: a_copied});',
-      'UPDATE users REMOVE a_copied WHERE a_copied IS NOT MISSING;',
-      setSchema(3, '.renamed'),
-    ];
-    expect(evolve(old, next, { rename: { 'users.a': 'b' } })).toEqual([
-      [setSchema(2), copy],
-      [ON_REQUEST, copy, ...removals, setSchema(3)],
+    expect(evolve(old, next, { rename })).toEqual([[ON_REQUEST, setSchema(2), MOVE], [setSchema(3)]]);
+  });
+
+  it('has each conversion and backfill once', () => {
+    expect(evolve(object({ a: TEXT }), object({ b: INTEGER, c: { default: 1 } }), { rename })).toEqual([
+      [ON_REQUEST, setSchema(2), MOVE, GAP, 'UPDATE users SET c = 1 WHERE c IS MISSING;'],
+      [setSchema(3)],
+    ]);
+  });
+
+  it('moves an object before its fields, and asks about them by its new name', () => {
+    const [old, next] = [object({ a: object({ x: TEXT }) }), object({ b: object({ y: TEXT }) })];
+    expect(change(withSchema(old), withSchema(next), { rename }).questions).toEqual([
+      { subject: 'users.b.x', candidates: ['y'] },
+    ]);
+    expect(evolve(old, next, { rename: { ...rename, 'users.b.x': 'y' } })[0].slice(2)).toEqual([
+      MOVE,
+      'UPDATE users SET b.y = b.x REMOVE b.x WHERE b.x IS NOT MISSING;',
     ]);
   });
 });
 
 describe('conversions', () => {
-  it('refuses to rename a field that needs one', () => {
-    const rename = { 'users.a': 'b' };
-    expect(() => evolve(object({ a: TEXT }), object({ b: INTEGER }), { rename })).toThrow(
-      'separate migrations',
-    );
-  });
-
   it('removes a field only after the unique indexes are replaced', () => {
     const declare = (name: string, ...fields: string[]): KeyspaceState => ({
       ...withIndexes({ name, fields, unique: true }),

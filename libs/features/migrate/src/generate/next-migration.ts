@@ -10,13 +10,16 @@ import {
   type Settings,
 } from './keyspace-state.ts';
 import { formatGap, isGap, listRowChanges, type RowChanges } from './row-changes.ts';
-import { addMember, NOTHING, type Shape, Shapes } from './schema-shape.ts';
+import { addMember, forbidBoth, type Shape, Shapes } from './schema-shape.ts';
 import { formatName, formatValue } from './sql-text.ts';
 
 /** A lower value of these settings can refuse writes. Their value 0 means no limit. */
 const LIMITS: readonly SettingName[] = ['key_bytes_max', 'value_bytes_max', 'quota_bytes'];
 const SECOND_HEADING = `-- holdfast:on-request
 -- Apply this migration when no instance of the previous version of the application runs any more.`;
+
+const RENAME_HEADING = `-- holdfast:on-request
+-- This migration renames a field. Stop all instances of the application before it, and start the new version after the next one.`;
 
 /** The three descriptions of an application's keyspaces. */
 export interface Sides {
@@ -58,8 +61,9 @@ export const NOTHING_GENERATED: Generated = {
 
 /**
  * The migrations that lead from the cluster to a declaration (ADR 0159). The first has what the running version of the application
- * tolerates, and the second, which is applied on request, has the rest. They do not depend on the rows, so they suit every cluster that
- * has had the same files.
+ * tolerates, and the second, which is applied on request, has the rest. With a rename, the first is on request instead, so that a run
+ * without that option fails, and no deployment continues. They do not depend on the rows, so they suit every cluster that has had the
+ * same files.
  *
  * @throws HoldfastError `HF_BAD_REQUEST` for a decision that fits no question, and as {@link Shapes}
  */
@@ -141,6 +145,8 @@ type Line = string | { readonly keyspace: string; readonly schema: unknown; read
 
 /** The lines that a schema needs in each migration. */
 interface SchemaChange extends Pick<RowChanges, 'retyped'> {
+  /** The old and new names of renamed fields. */
+  readonly moved: readonly string[];
   readonly first: readonly Line[];
   readonly second: readonly Line[];
   /** The end of the second one, if it removes fields. */
@@ -228,11 +234,15 @@ class Draft {
   }
 
   toFiles(name: string): Record<string, string> {
+    const [held, heading] = this.answers.hasRenames
+      ? [this.#first, RENAME_HEADING]
+      : [this.#second, SECOND_HEADING];
     const phases = [this.#first, this.#second].filter(({ lines }) => lines.length > 0);
     const files = phases.flatMap((phase, i) => {
       const number = String(Number(this.#lastNumber) + 1 + i).padStart(this.#lastNumber.length, '0');
-      const heading = phase === this.#second ? [SECOND_HEADING] : [];
-      return Object.entries(phase.toFiles(number, i === 0 ? name : `finish_${name}`, heading));
+      return Object.entries(
+        phase.toFiles(number, i === 0 ? name : `finish_${name}`, phase === held ? [heading] : []),
+      );
     });
     return Object.fromEntries(files);
   }
@@ -244,7 +254,7 @@ class Draft {
     isWritten: boolean,
   ): SchemaChange {
     const shapes = this.#shapes;
-    const nothing: SchemaChange = { first: [], second: [], removals: [], retyped: [] };
+    const nothing: SchemaChange = { first: [], second: [], removals: [], retyped: [], moved: [] };
     if (next === undefined) {
       if (old === undefined) return nothing;
       this.answers.ask(`schema:${formatName(keyspace)}`);
@@ -258,34 +268,36 @@ class Draft {
       return { ...nothing, second: [formatGap(task), final] };
     }
     const [a, b] = [shapes.parse(old), shapes.parse(next)];
-    const { backfills, removals, removed, leftOver, retyped } = listRowChanges(
+    const { backfills, removals, removed, renamed, retyped } = listRowChanges(
       keyspace,
       [a, b],
       shapes,
       this.answers,
     );
+    // The second migration repeats the backfills for what the old version has written meanwhile. During a rename, it is stopped.
+    const repeat = (statements: readonly string[]): readonly string[] =>
+      this.answers.hasRenames ? [] : statements;
     if (shapes.includes(b, a, true)) {
       // The only gaps can be those of recursive parts, which the comparison of the whole has cleared.
       const statements = backfills.filter((line) => !isGap(line));
-      return { first: [final, ...statements], second: statements, removals: [], retyped };
+      return { ...nothing, first: [final, ...statements], second: repeat(statements), retyped };
     }
-    const allow = (shape: Shape, members: RowChanges['removed']): unknown =>
-      shapes.format(members.reduce((own, member) => addMember(own, ...member), shape));
-    const first = [{ keyspace, schema: allow(shapes.widen(a, b), removed) }, ...backfills];
-    if (removals.length === 0) return { first, second: [...backfills, final], removals, retyped };
-    const complete = { keyspace, schema: allow(b, removed), suffix: '.complete' };
-    const renamed = {
-      keyspace,
-      schema: allow(
-        b,
-        leftOver.map((path) => [path, NOTHING]),
-      ),
-      suffix: '.renamed',
-    };
+    const allowRemoved = (shape: Shape): Shape =>
+      removed.reduce((own, member) => addMember(own, ...member), shape);
+    const moved = renamed.reduce((own, { parent, to, shape }) => addMember(own, [...parent, to], shape), a);
+    // No row can have both names of a field, so a move never replaces a value.
+    const between = renamed.reduce(
+      (own, { parent, from, to, shape }) =>
+        forbidBoth(addMember(own, [...parent, from], shape), parent, from, to),
+      allowRemoved(shapes.widen(moved, b)),
+    );
+    const complete = { keyspace, schema: shapes.format(allowRemoved(b)), suffix: '.complete' };
+    const checks = removals.length === 0 ? [final] : backfills.some(isGap) ? [complete] : [];
     return {
-      first,
-      second: [...backfills, ...(backfills.some(isGap) ? [complete] : [])],
-      removals: [...removals, ...(leftOver.length > 0 ? [renamed] : []), final],
+      first: [{ keyspace, schema: shapes.format(between) }, ...backfills],
+      second: [...repeat(backfills), ...checks],
+      removals: removals.length === 0 ? [] : [...removals, final],
+      moved: renamed.flatMap(({ from, to }) => [from, to]),
       retyped,
     };
   }

@@ -13,7 +13,7 @@ const STEP_CHARS = 64;
 const WITH_SCHEMAS = ['items', 'additionalProperties', 'propertyNames', 'prefixItems', 'allOf', 'anyOf'];
 const WITH_NAMED_SCHEMAS = ['properties', 'patternProperties'];
 const OMITTED = ['$schema', '$id', '$anchor', '$defs', 'definitions'];
-export const NOTHING: Shape = { anyOf: [] };
+const NOTHING: Shape = { anyOf: [] };
 
 /**
  * A JSON Schema without references, `const`, `oneOf`, boolean schemas, and annotations other than `default`. It allows at least what
@@ -230,13 +230,31 @@ export function findMember(
 }
 
 /** The shape that also allows a member at this path. */
-export function addMember(shape: Shape, [name, ...rest]: readonly string[], member: Shape): Shape {
+export function addMember(shape: Shape, path: readonly string[], member: Shape): Shape {
+  return changeObject(shape, path.slice(0, -1), (object) => ({
+    ...object,
+    properties: { ...object.properties, [path[path.length - 1]]: member },
+  }));
+}
+
+/** The shape in which the object at this path cannot have both of two members. */
+export function forbidBoth(shape: Shape, path: readonly string[], a: string, b: string): Shape {
+  return changeObject(shape, path, (object) => ({
+    ...object,
+    dependentSchemas: { ...(object['dependentSchemas'] as Members), [a]: { properties: { [b]: false } } },
+  }));
+}
+
+function changeObject(shape: Shape, path: readonly string[], change: (object: Shape) => Shape): Shape {
   const { anyOf, properties } = shape;
-  if (anyOf !== undefined)
-    return { ...shape, anyOf: anyOf.map((one) => addMember(one, [name, ...rest], member)) };
+  if (anyOf !== undefined) return { ...shape, anyOf: anyOf.map((one) => changeObject(one, path, change)) };
   if (properties === undefined) return shape;
-  const added = rest.length === 0 ? member : addMember(properties[name] ?? {}, rest, member);
-  return { ...shape, properties: { ...properties, [name]: added } };
+  if (path.length === 0) return change(shape);
+  const [name, ...rest] = path;
+  return {
+    ...shape,
+    properties: { ...properties, [name]: changeObject(properties[name] ?? {}, rest, change) },
+  };
 }
 
 function mapSubschemas(schema: Members, convert: (part: unknown, step: string) => unknown): Shape {

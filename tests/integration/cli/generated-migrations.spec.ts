@@ -98,12 +98,20 @@ it('counts the violating rows, and renames a field only on the word of the user'
   });
   expect(await holdfast(['migrate', directory])).toMatchObject({
     code: 1,
-    err: expect.stringContaining('stop the old version') as string,
+    err: expect.stringContaining('0002_rename_in_users.sql, which only --on-request applies') as string,
   });
   expect(await run('check')).toMatchObject({ code: 1 });
   await holdfast(['migrate', directory, '--on-request']);
   expect(await run('check')).toMatchObject({ code: 0 });
   expect(JSON.parse((await holdfast(['get', '7', '-k', 'users'])).out)).toEqual({ mail: 'm', handle: 'n7' });
+});
+
+it('takes several decisions, but only one for each subject', async () => {
+  const run = declare(['a', 'b'], { indexes: {} });
+  const twice = ['--rename', 'users.mail=a', '--rename', 'users.mail=b'];
+  expect((await run('new', twice)).err).toContain('two new names');
+  const { err } = await run('new', ['--drop', 'users.mail', '--drop', 'users.handle']);
+  expect(err).toMatch(/option:\n {2}--drop index:users.by_mail\n/);
 });
 
 it('leaves a gap that migrate refuses to run', async () => {

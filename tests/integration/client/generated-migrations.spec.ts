@@ -38,7 +38,7 @@ const VERSIONS = 6;
 const ROWS = 12;
 /** Each change of a schema with times waits for a second. */
 const TIMEOUT_MS = 600_000;
-const STOP_FIRST = /stop the old version of the application/;
+const STOP_FIRST = /stop every older version of the application/;
 
 let cluster: InProcessCluster;
 let db: Awaited<ReturnType<typeof connect>>;
@@ -334,6 +334,29 @@ describe('a rename', () => {
     expect((await app.read()).map((row) => row['cents'])).toEqual([150, 200, undefined]);
   });
 });
+
+it.for(['drop', 'rename'] as const)(
+  'does not begin the %s of a field that a feed selects by',
+  async (kind) => {
+    const app = createApplication();
+    const declare = (field: string) => ({ model: z.looseObject({ [field]: z.iso.datetime().optional() }) });
+    await app.generate(declare('due'));
+    await app.migrate();
+    const row = { due: '2026-01-02T03:04:05Z' };
+    await app.rows.set('1', row);
+    await app.rows.feeds.put('late', { queue: 'late', where: "due < NOW() - INTERVAL '1 day'" });
+    await app.rows.feeds.put('other', { queue: 'other', where: 'meta.due = 1' });
+    const subject = `${app.name}.due`;
+    await app.generate(
+      declare('until'),
+      kind === 'drop' ? { drop: [subject] } : { rename: [{ subject, to: 'until' }] },
+    );
+    await expect(app.migrate(true)).rejects.toThrow(`the feed late uses ${subject},`);
+    expect(await app.read()).toEqual([row]);
+    await app.rows.feeds.delete('late');
+    expect(await app.migrate(true)).toBe(2);
+  },
+);
 
 it('keeps a new field if the old version updates a row, or its model keeps unknown fields', async () => {
   const app = createApplication();

@@ -40,10 +40,10 @@ export function addGenerateCommands(addCommand: (name: string) => Command, outpu
 
   add('new', 'write the next migration from the declared models, indexes and settings')
     .option('--name <name>', 'the description in the names of the files')
-    .option('--drop <subject>', 'confirm a drop, such as that of users.age; can be repeated', append)
+    .option('--drop <subject>', 'confirm a drop, such as that of users.age; repeatable', append)
     .option(
       '--rename <subject=name>',
-      'a field has a new name, as in users.name=full_name; can be repeated',
+      'a field has a new name, as in users.name=full_name; repeatable',
       append,
     )
     .action(async (directory: string, options: NewOptions) => {

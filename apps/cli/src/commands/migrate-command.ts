@@ -48,9 +48,13 @@ export function addMigrateCommand(program: Command, output: Output): void {
 
   directoryOptions(group.command('resolve'))
     .description('mark migrations as applied or pending, as after a restore, without running any')
-    .option('--applied <numbers>', 'the data have their effects; such as 1-4,7', parseRanges)
-    .option('--pending <numbers>', 'the data lack their effects, so they will run', parseRanges)
-    .option('--partial <numbers>', 'the data match their checkpoints, so they will continue', parseRanges)
+    .option('--applied <numbers>', 'the data have their effects; such as 1-4,7; repeatable', parseRanges)
+    .option('--pending <numbers>', 'the data lack their effects, so they will run; repeatable', parseRanges)
+    .option(
+      '--partial <numbers>',
+      'the data match their checkpoints, so they will continue; repeatable',
+      parseRanges,
+    )
     .action((directory: string, options: ResolveOptions) =>
       resolve(readDirectory(directory), options, output),
     );

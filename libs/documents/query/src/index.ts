@@ -1,6 +1,7 @@
 export { bindStatement } from './bind/bind-statement.ts';
 export { type FieldTypes, type NamedField, PARAMETERS_MAX, QueryRequestError } from './bind/bindings.ts';
 export {
+  bindCondition,
   compileWithSchema,
   decodeFieldCondition,
   encodeFieldCondition,

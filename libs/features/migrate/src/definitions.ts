@@ -94,6 +94,6 @@ function refuseViolations(
   const rows = violations
     .slice(0, VIOLATIONS_MAX)
     .map(({ key, pointer, message }) => `${key} at "${pointer}": ${message}`);
-  const detail = `existing rows violate the schema; repair them first, or add NOT VALID: ${rows.join('; ')}`;
+  const detail = `existing rows violate the schema; repair them first: ${rows.join('; ')}`;
   throw new HoldfastError('HF_SCHEMA_VIOLATION', { detail, outcome });
 }

@@ -158,6 +158,8 @@ describe('after two migrations', () => {
   it('a run fails rather than leave out an ordinary file behind such a one', () => {
     const files = { ...EXPANDED, '6.sql': 'CREATE KEYSPACE c' };
     expect(() => pending(files)).toThrow('6.sql waits behind 5.sql');
+    const later = { ...EXPANDED, '6.sql': EXPANDED['5.sql'], '7.sql': 'CREATE KEYSPACE c' };
+    expect(() => pending(later)).toThrow('7.sql waits behind 5.sql and 6.sql');
     expect(pending(files, { to: 4 })).toEqual(['4.sql']);
     expect(pending(files, { onRequest: true })).toEqual(['4.sql', '5.sql', '6.sql']);
   });

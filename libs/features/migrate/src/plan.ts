@@ -100,10 +100,12 @@ export function planRun(
   const held = heldAt === -1 ? [] : due.splice(heldAt);
   // The caller would otherwise start without a migration that it relies on.
   const behind = held.find(({ isOnRequest }) => !isOnRequest);
-  if (behind !== undefined)
+  if (behind !== undefined) {
+    const ahead = held.slice(0, held.indexOf(behind)).map(({ file }) => file);
     throw conflictError(
-      `${behind.file} waits behind ${held[0].file}, which is applied only on request: stop the old version of the application, and pass --on-request`,
+      `${behind.file} waits behind ${ahead.join(' and ')}, which only --on-request applies: first stop every older version of the application`,
     );
+  }
   for (const { file, todo } of due) {
     if (todo !== undefined)
       throw badRequest(`${file}:${todo.line}: complete the migration, and remove this comment: ${todo.text}`);

@@ -34,6 +34,8 @@ def add_generate_commands(add: Callable[[str, str], argparse.ArgumentParser]) ->
 
 def _run_new(db: Client, args: argparse.Namespace) -> None:
     decisions = {"name": args.name, "drop": list(args.drop), "rename": dict(args.rename)}
+    if len(decisions["rename"]) < len(args.rename):
+        raise bad_request("a subject has two new names")
     first = result = _compare(db, args, count_violations=True, **decisions)
     for count in [] if args.json else first.violations:
         rows = count.rows if count.complete else f"the first {count.rows}"

@@ -1,6 +1,7 @@
 import { bindSchemas, bindStatements, CallerKeyspaces, PER_OPERATION } from '@holdfast/access';
 import type { MigrationClient } from '@holdfast/migrate';
 import { countStatementReads, HoldfastError, OpKind } from '@holdfast/wire';
+import { CallerCoordination } from './caller-coordination.ts';
 import type { CallerRequest, Services } from './services.ts';
 
 /**
@@ -32,6 +33,7 @@ export function bindMigrations(
       },
     },
     schemas: bindSchemas(services, caller),
+    coordination: new CallerCoordination(services, request),
     statements: {
       async page(statement) {
         const runner = bindStatements(services.slowQueries, request, () => undefined);

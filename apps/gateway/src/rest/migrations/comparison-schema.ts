@@ -49,6 +49,10 @@ export const comparisonRequestSchema = z.strictObject({
   rename: z
     .array(z.strictObject({ subject, to: subject }))
     .max(DECLARED_MAX)
+    .refine(
+      (all) => new Set(all.map((one) => one.subject)).size === all.length,
+      'a subject has two new names',
+    )
     .optional()
     .describe(
       'The fields that have a new name. The application must be stopped for the migrations of a rename.',

@@ -1,8 +1,11 @@
 import { badRequest } from '@holdfast/wire';
 
+/** The most subjects that an error names. */
+const LISTED_MAX = 20;
+
 /** Something that the declaration no longer has, and that is removed only on the user's word. */
 export interface Question {
-  /** `users` for a keyspace, `users.age` for a field, `index:users.by_age` or `schema:users`. */
+  /** `users` for a keyspace, `users.age` or `users.pets[*].age` for a field, `index:users.by_age` or `schema:users`. */
   readonly subject: string;
   /** The new fields of the same object, to one of which a field may have been renamed. */
   readonly candidates: readonly string[];
@@ -41,7 +44,7 @@ export class Answers {
     if (drop.includes(subject)) throw badRequest(`${subject} cannot be both dropped and renamed`);
     if (candidates.includes(rename[subject])) return rename[subject];
     throw badRequest(
-      `${subject} cannot be renamed to ${rename[subject]}, which is not a new field beside it`,
+      `${subject} cannot be renamed to ${rename[subject]}: that needs a new field beside it, outside of arrays, records, unions and recursive models`,
     );
   }
 
@@ -50,6 +53,7 @@ export class Answers {
     const { drop = [], rename = {} } = this.#decisions;
     const unknown = [...drop, ...Object.keys(rename)].find((subject) => !this.#asked.has(subject));
     if (unknown === undefined) return this.#open;
-    throw badRequest(`${unknown} cannot be dropped or renamed, because the declaration has not removed it`);
+    const subjects = [...this.#asked].slice(0, LISTED_MAX).join(', ') || 'none';
+    throw badRequest(`${unknown} cannot be dropped or renamed; the subjects of this change are: ${subjects}`);
   }
 }

@@ -137,8 +137,8 @@ async function readState(
   };
 }
 
-/** Checks a declared keyspace, and gives its parts the form in which the cluster reports them. */
-function toState({ name, schema, indexes = [], settings = {} }: DeclaredKeyspace): KeyspaceState {
+/** Checks a declared keyspace, and gives its parts the form in which the cluster reports them. @throws HoldfastError */
+export function toState({ name, schema, indexes = [], settings = {} }: DeclaredKeyspace): KeyspaceState {
   if (settings.replication === 'leaderless' && (schema !== undefined || indexes.length > 0))
     throw badRequest(`${name}: a leaderless keyspace has neither a schema nor indexes`);
   try {

@@ -144,6 +144,59 @@ describe('renames', () => {
     ]);
   });
 
+  const list = (items: object): object => ({ type: 'array', items });
+  it.each<[string, (field: string) => object]>([
+    ['users.x[*].a', (field) => object({ x: list(object({ [field]: TEXT })) })],
+    [
+      'users.x[*].a',
+      (field) => object({ x: { type: 'object', additionalProperties: object({ [field]: TEXT }) } }),
+    ],
+    ['users.a', (field) => ({ oneOf: [object({ [field]: TEXT }), object({ x: TEXT })] })],
+    ['users.a', (field) => object({ [field]: list({ $ref: '#' }) })],
+    ['users.x.a', (field) => object({ x: object({ [field]: TEXT }), y: list({ $ref: '#' }) })],
+    [
+      'users.x.a',
+      (field) => ({
+        ...object({ x: { anyOf: [{ $ref: '#/$defs/x' }, { type: 'null' }] } }),
+        $defs: { x: object({ [field]: TEXT, y: list({ $ref: '#/$defs/x' }) }) },
+      }),
+    ],
+  ])('asks about %s, which no statement could move, and refuses its rename (%#)', (subject, create) => {
+    const [old, next] = ['a', 'b'].map(create);
+    expect(change(withSchema(old), withSchema(next)).questions).toEqual([{ subject, candidates: [] }]);
+    expect(() => evolve(old, next, { rename: { [subject]: 'b' } })).toThrow('cannot be renamed');
+  });
+
+  it('adds a field of the elements of an array at once, and leaves a gap for its drop', () => {
+    const [narrow, wide] = [{}, { b: TEXT }].map((fields) => object({ a: list(object(fields, [])) }));
+    expect(evolve(narrow, wide)).toEqual([[setSchema(2)]]);
+    expect(evolve(wide, narrow, { drop: ['users.a[*].b'] })).toEqual([
+      [setSchema(2), GAP],
+      [ON_REQUEST, GAP, setSchema(3)],
+    ]);
+  });
+
+  it('moves a field beside a recursive one', () => {
+    const [old, next] = ['a', 'b'].map((field) => ({
+      ...object({ [field]: TEXT, x: { $ref: '#/$defs/x' } }),
+      $defs: { x: list({ $ref: '#/$defs/x' }) },
+    }));
+    expect(evolve(old, next, { rename })[0]).toContain(MOVE);
+  });
+
+  it.each<Omit<IndexDeclaration, 'name'>>([
+    { fields: ['LOWER(a)'] },
+    { fields: ['x', '_value.a.y[*]'] },
+    { fields: ['x'], where: 'a IS NOT NULL' },
+  ])('refuses the index %j, which still has the old name', (index) => {
+    const declare = (field: string, own = index): KeyspaceState => ({
+      ...withIndexes({ name: 'i', ...own }),
+      schema: JSON.stringify(object({ [field]: {}, x: {} })),
+    });
+    expect(() => change(declare('a'), declare('b'), { rename })).toThrow('the index i uses users.a,');
+    expect(() => change(declare('a'), declare('b', { fields: ['x.a'] }), { rename })).not.toThrow();
+  });
+
   it('moves an object before its fields, and asks about them by its new name', () => {
     const [old, next] = [object({ a: object({ x: TEXT }) }), object({ b: object({ y: TEXT }) })];
     expect(change(withSchema(old), withSchema(next), { rename }).questions).toEqual([
@@ -286,7 +339,7 @@ describe('schemas', () => {
     [{ exclusiveMinimum: 1 }, { exclusiveMinimum: 0 }],
     [{ ...TEXT, pattern: 'a' }, TEXT],
     [
-      { type: 'array', items: object({}) },
+      { type: 'array', items: object({ b: TEXT }) },
       { type: 'array', items: object({ b: TEXT }, []) },
     ],
     [{ type: 'object', additionalProperties: INTEGER }, { type: 'object' }],

@@ -1,4 +1,5 @@
 import { parseVerbatimJson } from '@holdfast/json';
+import { badRequest } from '@holdfast/wire';
 import { Answers, type Decisions, type Question } from './answers.ts';
 import { listIndexChanges } from './index-changes.ts';
 import {
@@ -10,8 +11,8 @@ import {
   type Settings,
 } from './keyspace-state.ts';
 import { formatGap, isGap, listRowChanges, type RowChanges } from './row-changes.ts';
-import { addMember, forbidBoth, type Shape, Shapes } from './schema-shape.ts';
-import { formatName, formatValue } from './sql-text.ts';
+import { addMember, findUsedField, forbidBoth, type Shape, Shapes } from './schema-shape.ts';
+import { formatName, formatSubject, formatValue, listIndexPaths } from './sql-text.ts';
 
 /** A lower value of these settings can refuse writes. Their value 0 means no limit. */
 const LIMITS: readonly SettingName[] = ['key_bytes_max', 'value_bytes_max', 'quota_bytes'];
@@ -19,7 +20,8 @@ const SECOND_HEADING = `-- holdfast:on-request
 -- Apply this migration when no instance of the previous version of the application runs any more.`;
 
 const RENAME_HEADING = `-- holdfast:on-request
--- This migration renames a field. Stop all instances of the application before it, and start the new version after the next one.`;
+-- This migration renames a field. Stop all instances of the application before it, and start the new version after the next one.
+-- A row that already has the new field beside the old one violates the schema. Remove the new field there.`;
 
 /** The three descriptions of an application's keyspaces. */
 export interface Sides {
@@ -65,7 +67,7 @@ export const NOTHING_GENERATED: Generated = {
  * without that option fails, and no deployment continues. They do not depend on the rows, so they suit every cluster that has had the
  * same files.
  *
- * @throws HoldfastError `HF_BAD_REQUEST` for a decision that fits no question, and as {@link Shapes}
+ * @throws HoldfastError `HF_BAD_REQUEST` for a decision that fits no question or an index on a removed field, and as {@link Shapes}
  */
 export function generateMigration(
   { declared, written, cluster }: Sides,
@@ -96,7 +98,11 @@ export function generateMigration(
   }
   const questions = draft.answers.finish();
   const names = [...changed.keys()];
-  const verb = names.some((name) => written.has(name)) ? 'change' : 'create';
+  const verb = draft.answers.hasRenames
+    ? 'rename_in'
+    : names.some((name) => written.has(name))
+      ? 'change'
+      : 'create';
   const summary = `${verb}_${names.length <= 3 ? names.join('_') : 'keyspaces'}`.replaceAll(/\W/g, '_');
   return {
     obstacles,
@@ -220,6 +226,7 @@ class Draft {
         );
     }
 
+    this.#refuseStaleIndexes(keyspace, before, after);
     const schema = this.#changeSchema(keyspace, before.schema, after.schema, isWritten);
     const getsSchema = before.schema === undefined && after.schema !== undefined;
     const indexes = listIndexChanges(
@@ -245,6 +252,23 @@ class Draft {
       );
     });
     return Object.fromEntries(files);
+  }
+
+  /** An index on a field that the model has lost would be empty, and a unique one would no longer refuse anything. */
+  #refuseStaleIndexes(
+    keyspace: string,
+    { schema: old }: KeyspaceState,
+    { schema: next, indexes }: KeyspaceState,
+  ): void {
+    if (old === undefined || next === undefined || this.#shapes.isSame(old, next)) return;
+    const lost = this.#shapes.listLostFields(this.#shapes.parse(old), this.#shapes.parse(next));
+    for (const [name, text] of lost.length === 0 ? [] : indexes) {
+      const field = findUsedField(lost, listIndexPaths(text));
+      if (field !== undefined)
+        throw badRequest(
+          `the index ${name} uses ${formatSubject(keyspace, field)}, which the model no longer has: change the index too, or remove it`,
+        );
+    }
   }
 
   #changeSchema(

@@ -1,6 +1,6 @@
 import type { Answers } from './answers.ts';
-import { findMember, type Shape, type Shapes } from './schema-shape.ts';
-import { formatField, formatName, formatValue } from './sql-text.ts';
+import { type FieldPath, findMember, type Shape, type Shapes } from './schema-shape.ts';
+import { formatField, formatName, formatSubject, formatValue } from './sql-text.ts';
 
 type Member = readonly [path: readonly string[], shape: Shape];
 
@@ -48,7 +48,7 @@ export function listRowChanges(
   const changes: RowChanges = { backfills: [], removals: [], removed: [], renamed: [], retyped: [] };
   const table = formatName(keyspace);
   const field = (path: readonly string[]): string => formatField(keyspace, path);
-  const subject = (path: readonly string[]): string => [keyspace, ...path].map(formatName).join('.');
+  const subject = (path: FieldPath): string => formatSubject(keyspace, path);
   const formatRemoval = (path: readonly string[]): string =>
     `REMOVE ${field(path)} WHERE ${field(path)} IS NOT MISSING;`;
   const gap = (task: string): number => changes.backfills.push(formatGap(task));
@@ -57,19 +57,23 @@ export function listRowChanges(
     return choices.length > 0 && choices.every(({ format }) => format === 'date' || format === 'date-time');
   };
 
-  function compare(old: Shape, next: Shape, path: readonly string[]): void {
+  /** @param oldPath differs from `path` within a renamed object */
+  function compare(old: Shape, next: Shape, path: readonly string[], oldPath: readonly string[]): void {
     const [a, b] = [shapes.findOnly(old, 'object'), shapes.findOnly(next, 'object')];
     const hasFields = a?.properties !== undefined && b?.properties !== undefined;
     const toRest = (shape: Shape): Shape =>
       hasFields ? { anyOf: shapes.listChoices(shape).map(withoutFields) } : shape;
-    if (hasFields) compareFields(a, b, path);
+    if (hasFields) compareFields(a, b, path, oldPath);
+    // No statement reaches the fields within an array, a record or a union, so they can be dropped, but not renamed.
+    for (const lost of shapes.listLostFields(toRest(old), toRest(next)))
+      answers.ask(subject([...path, ...lost]));
     if (!shapes.includes(toRest(next), toRest(old)))
       gap(
         `Convert the values of ${subject(path)} that the new model does not accept or would read only in part, if there can be any.`,
       );
   }
 
-  function compareFields(a: Shape, b: Shape, parent: readonly string[]): void {
+  function compareFields(a: Shape, b: Shape, parent: readonly string[], oldParent: readonly string[]): void {
     const [before, after] = [a, b].map(({ properties = {} }) => new Map(Object.entries(properties)));
     const [wasRequired, isRequired] = [a, b].map(({ required }) => new Set(required));
     const within = parent.length === 0 ? '' : ` AND TYPE(${field(parent)}) = 'object'`;
@@ -78,7 +82,7 @@ export function listRowChanges(
     for (const [name, old] of before) {
       if (after.has(name)) continue;
       const path = [...parent, name];
-      const target = answers.ask(subject(path), [...added]);
+      const target = answers.ask(subject(path), shapes.isRepeated(schemas[0], oldParent) ? [] : [...added]);
       if (target !== undefined && added.delete(target)) {
         sources.set(target, name);
         changes.renamed.push({ parent, from: name, to: target, shape: old });
@@ -95,7 +99,7 @@ export function listRowChanges(
       const old = findMember(a, source);
       if (old !== undefined) {
         if (isTime(old) !== isTime(shape)) changes.retyped.push(name);
-        compare(old, shape, path);
+        compare(old, shape, path, [...oldParent, source]);
       }
       const becomesRequired = isRequired.has(name) && !wasRequired.has(source);
       // A query does not know the defaults of a model, so it would overlook the rows without an optional field.
@@ -107,7 +111,7 @@ export function listRowChanges(
     }
   }
 
-  compare(...schemas, []);
+  compare(...schemas, [], []);
   return changes;
 }
 

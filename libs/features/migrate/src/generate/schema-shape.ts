@@ -30,6 +30,9 @@ export interface Shape {
   readonly $recursion?: string | null;
 }
 
+/** The names of members, and null for all elements of an array or all values of a record. */
+export type FieldPath = readonly (string | null)[];
+
 type Members = Readonly<Record<string, unknown>>;
 
 /** Whether a value of `parseVerbatimJson` is an object of the document, and not a number that keeps its digits. */
@@ -89,6 +92,36 @@ export class Shapes {
     }
     choices = [...new Map(choices.map((choice) => [this.#toText(choice), choice])).values()];
     return choices.length === 1 ? choices[0] : { anyOf: choices };
+  }
+
+  /** The fields of `old` that `next` lacks in an object whose fields it lists, at any depth. The fields within those are left out. */
+  listLostFields(old: Shape, next: Shape): readonly FieldPath[] {
+    const [before, after] = [old, next].map((shape) => this.listChoices(shape));
+    const enter = (step: string | null, find: (choice: Shape) => Shape | undefined): readonly FieldPath[] => {
+      const [a, b] = [before, after].map((choices) => choices.map(find).filter((part) => part !== undefined));
+      if (a.length === 0) return [];
+      if (b.length > 0) return this.listLostFields({ anyOf: a }, { anyOf: b }).map((rest) => [step, ...rest]);
+      return step !== null && after.some(({ properties }) => properties !== undefined) ? [[step]] : [];
+    };
+    const names = new Set(before.flatMap(({ properties = {} }) => Object.keys(properties)));
+    return [
+      ...[...names].flatMap((name) =>
+        enter(name, ({ properties = {} }) =>
+          Object.hasOwn(properties, name) ? properties[name] : undefined,
+        ),
+      ),
+      ...enter(null, ({ items, additionalProperties }) => items ?? additionalProperties),
+    ];
+  }
+
+  /** Whether the schema has the object at this path again at an inner level, as a tree has its nodes. */
+  isRepeated(root: Shape, path: readonly string[]): boolean {
+    const own = path.map((name) => `properties/${name}/`).join('');
+    const places = this.#toText(root).matchAll(/"\$recursion":("(?:[^"\\]|\\.)*")/g);
+    return [...places].some(([, text]) => {
+      const place = JSON.parse(text) as string;
+      return place === '' || own.startsWith(`${place}/`.replaceAll(/anyOf\/\d+\//g, ''));
+    });
   }
 
   /** The alternatives of a shape, each with at most one type. */
@@ -227,6 +260,16 @@ export function findMember(
 ): Shape | undefined {
   if (Object.hasOwn(properties, name)) return properties[name];
   return additionalProperties?.anyOf?.length === 0 ? undefined : additionalProperties;
+}
+
+/** The first of these fields that a path of an expression names or enters. */
+export function findUsedField(
+  fields: readonly FieldPath[],
+  paths: readonly (readonly unknown[])[],
+): FieldPath | undefined {
+  return fields.find((field) =>
+    paths.some((path) => field.every((step, i) => step === null || step === path[i])),
+  );
 }
 
 /** The shape that also allows a member at this path. */

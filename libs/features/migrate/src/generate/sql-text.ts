@@ -1,6 +1,13 @@
 import { parseIndexField, quoteName } from '@holdfast/index';
-import { LANGUAGE_WORDS, parseIndexStatement, tokenize, toWrittenPath } from '@holdfast/query';
-import { isMembers } from './schema-shape.ts';
+import {
+  bindCondition,
+  LANGUAGE_WORDS,
+  parseIndexStatement,
+  toConditionError,
+  tokenize,
+  toWrittenPath,
+} from '@holdfast/query';
+import { type FieldPath, isMembers } from './schema-shape.ts';
 
 /** An index as the API and statements define it. */
 export interface IndexDeclaration {
@@ -26,6 +33,11 @@ export function formatField(keyspace: string, path: readonly (string | number | 
     .slice(1);
 }
 
+/** A field with its keyspace, as questions and messages name it: `users.items[*].sku`. */
+export function formatSubject(keyspace: string, path: FieldPath): string {
+  return formatName(keyspace) + path.map((step) => (step === null ? '[*]' : `.${formatName(step)}`)).join('');
+}
+
 /** The expression for a JSON value. */
 export function formatValue(value: unknown): string {
   if (typeof value === 'string') return `'${value.replaceAll("'", "''")}'`;
@@ -43,8 +55,8 @@ export function formatValue(value: unknown): string {
 export function formatIndex(keyspace: string, index: IndexDeclaration): string {
   const fields = index.fields.map((field) => {
     const { path: text, order } = typeof field === 'string' ? { path: field, order: 'asc' } : field;
-    const { path, steps = [], functions = [], collation } = parseIndexField(text);
-    const operand = formatField(keyspace, [...(path[0] === '_value' ? path.slice(1) : path), ...steps]);
+    const { functions = [], collation } = parseIndexField(text);
+    const operand = formatField(keyspace, toIndexedPath(text));
     const call = functions.reduce((inner, name) => `${name}(${inner})`, operand);
     return `${call}${collation === 'time' ? '::timestamptz' : ''}${order === 'desc' ? ' DESC' : ''}`;
   });
@@ -57,6 +69,34 @@ export function formatIndex(keyspace: string, index: IndexDeclaration): string {
   // A condition must not end the statement, and begin another one.
   parseIndexStatement(text);
   return text;
+}
+
+/** The paths of the fields and the condition of a `CREATE INDEX` statement. @throws HoldfastError as {@link listConditionPaths} */
+export function listIndexPaths(text: string): readonly (readonly unknown[])[] {
+  const index = parseIndexStatement(text);
+  if (index?.kind !== 'create') throw new TypeError('the statement creates no index');
+  return [
+    ...index.fields.map(({ path }) => toIndexedPath(path)),
+    ...listConditionPaths(index.keyspace, index.where),
+  ];
+}
+
+/** The paths of the fields that a condition without parameters reads. @throws HoldfastError `HF_QUERY_INVALID` */
+export function listConditionPaths(
+  keyspace: string,
+  text: string | undefined,
+): readonly (readonly unknown[])[] {
+  if (text === undefined) return [];
+  try {
+    return bindCondition({ text, parameters: [] }, keyspace, undefined).fields.map(({ steps }) => steps);
+  } catch (error) {
+    throw toConditionError(error);
+  }
+}
+
+function toIndexedPath(field: string): readonly (string | number | null)[] {
+  const { path, steps = [] } = parseIndexField(field);
+  return [...(path[0] === '_value' ? path.slice(1) : path), ...steps];
 }
 
 /** The tokens of a condition without comments, and with uniform spaces. */

@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Annotated, Any, Literal
 
 import pytest
-from pydantic import AwareDatetime, BaseModel, Field, PlainSerializer
+from pydantic import AwareDatetime, BaseModel, Field, PlainSerializer, model_serializer
 from support import PATIENCE_MS, fails
 
 from holdfast_kv import JSON, Client, Declaration
@@ -107,6 +107,16 @@ def test_a_generated_default_is_a_gap_and_a_serializer_decides_the_type(db: Clie
 def test_refuses_a_malformed_declaration(db: Client, declared: Any) -> None:
     with fails("HF_BAD_REQUEST"):
         db.migrations.compare({"users": declared}, {})
+
+
+def test_refuses_a_model_whose_serializer_hides_its_fields(db: Client, name: str) -> None:
+    class Compact(Address):
+        @model_serializer(mode="wrap")
+        def omit_nothing(self, handler: Any) -> Any:
+            return handler(self)
+
+    with fails("HF_BAD_REQUEST"):
+        db.migrations.compare({name: {"model": Compact}}, {}, keyspace=f"{name}_records")
 
 
 def test_the_commands_write_check_and_ask(db: Client, name: str, tmp_path: Path) -> None:

@@ -119,6 +119,22 @@ it('leaves a gap that migrate refuses to run', async () => {
   expect((await holdfast(['migrate', directory])).err).toContain('Give users.owner a value');
 });
 
+it('removes a field with a token for a prefix, which cannot list feeds', async () => {
+  await holdfast(['keyspace', 'create', 'own_records']);
+  const { key } = await createApiKey(
+    cluster,
+    { role: 'write', keyspace: 'own_records' },
+    { role: 'write', keyspace: 'users', prefix: '249' },
+  );
+  await holdfast(['query', "UPDATE users SET own = 1 WHERE _key = '249'"]);
+  const own = mkdtempSync(join(folder, 'own-'));
+  writeFileSync(join(own, '1.sql'), 'UPDATE users REMOVE own WHERE own IS NOT MISSING');
+  expect(await holdfast(['migrate', own, '--keyspace', 'own_records'], key)).toMatchObject({
+    code: 0,
+    out: '1.sql applied, 1 row changed\n',
+  });
+});
+
 it('does not reset a server that has not allowed it', async () => {
   const headers = { authorization: `Bearer ${cluster.rootKey}` };
   const response = await fetch(`${cluster.gatewayUrl}/v1/cluster/reset`, { method: 'POST', headers });

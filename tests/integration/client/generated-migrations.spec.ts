@@ -257,7 +257,8 @@ function createApplication() {
       for (const file of generated.files)
         files[file.name] = file.text.replaceAll(/^-- holdfast:todo .*/gm, statement);
     },
-    migrate: (onRequest = false) => migrate(db, files, { ...options, onRequest }),
+    migrate: (onRequest = false, to?: number) => migrate(db, files, { ...options, onRequest, to }),
+    files,
     read: () => Array.fromAsync(db.keyspace<Document>(name).scan(), ({ value }) => value),
   };
 }
@@ -351,12 +352,30 @@ it.for(['drop', 'rename'] as const)(
       declare('until'),
       kind === 'drop' ? { drop: [subject] } : { rename: [{ subject, to: 'until' }] },
     );
-    await expect(app.migrate(true)).rejects.toThrow(`the feed late uses ${subject},`);
+    await expect(app.migrate(true, kind === 'drop' ? 3 : 2)).rejects.toThrow(
+      `the feed late uses ${subject},`,
+    );
     expect(await app.read()).toEqual([row]);
     await app.rows.feeds.delete('late');
     expect(await app.migrate(true)).toBe(2);
   },
 );
+
+it('lets a migration remove a field of a feed from some rows', async () => {
+  const app = createApplication();
+  await app.generate({});
+  await app.migrate();
+  await app.rows.set('1', { hidden: true });
+  await app.rows.feeds.put('hidden', { queue: 'hidden', where: 'hidden = TRUE' });
+  app.files['2_show.sql'] = `UPDATE ${app.name} REMOVE hidden WHERE _key = '1'`;
+  await app.migrate();
+  expect(await app.read()).toEqual([{}]);
+});
+
+it('refuses a model whose fields are unknown', async () => {
+  const Hidden = z.object({ a: z.string() }).transform((row) => row);
+  await expect(createApplication().generate({ model: Hidden })).rejects.toThrow('allows any value');
+});
 
 it('keeps a new field if the old version updates a row, or its model keeps unknown fields', async () => {
   const app = createApplication();

@@ -1,38 +1,49 @@
-import { toState } from './generate/compare.ts';
-import { findUsedField, Shapes } from './generate/schema-shape.ts';
+import { parseQuery } from '@holdfast/query';
+import { hasCode } from '@holdfast/wire';
+import { type FieldPath, findUsedField } from './generate/schema-shape.ts';
 import { formatSubject, listConditionPaths } from './generate/sql-text.ts';
 import type { MigrationClient } from './migration-client.ts';
 import type { Migration } from './migration-files.ts';
 import { conflictError } from './plan.ts';
 
 /**
- * Refuses migrations after which a schema no longer has a field that the condition of a feed uses. That feed would report each changed
- * row as no longer matching, and then stay silent. Feeds are in no file, so only a run can check this, before its first statement.
+ * Refuses migrations that remove a field from all rows while the condition of a feed uses it. That feed would report each row as no
+ * longer matching, and then stay silent. Feeds are in no file, so only a run can check this, before its first statement.
  *
- * @throws HoldfastError `HF_CONFLICT`; as {@link toState} and {@link Shapes} for a keyspace with such a feed; those of the reads
+ * @throws HoldfastError `HF_CONFLICT`; those of the reads
  */
 export async function refuseStaleFeeds(client: MigrationClient, due: readonly Migration[]): Promise<void> {
-  const schemas = new Map<string, string>();
-  for (const { action } of due.flatMap(({ steps }) => steps)) {
-    if (action.kind === 'setSchema') schemas.set(action.keyspace, action.schema);
+  const removed = new Map<string, FieldPath[]>();
+  for (const { text, action } of due.flatMap(({ steps }) => steps)) {
+    const field = action.kind === 'change' ? findRemovedField(text) : undefined;
+    if (field !== undefined) removed.set(action.keyspace, [...(removed.get(action.keyspace) ?? []), field]);
   }
-  for (const { name: keyspace, state } of schemas.size === 0 ? [] : await client.keyspaces.list()) {
-    const next = schemas.get(keyspace);
-    if (next === undefined || state !== 'active') continue;
-    const old = await client.schemas.describe(keyspace);
-    if (old === undefined) continue;
-    const { feeds } = await client.coordination.listFeeds({ keyspace });
-    const selective = feeds.filter(({ where }) => where !== undefined);
-    if (selective.length === 0) continue;
-    const { schema = next } = toState({ name: keyspace, schema: next });
-    const shapes = new Shapes();
-    const lost = shapes.listLostFields(shapes.parse(old.source), shapes.parse(schema));
-    for (const { name, where } of selective) {
-      const field = findUsedField(lost, listConditionPaths(keyspace, where));
+  for (const { name: keyspace, state, replication } of removed.size === 0
+    ? []
+    : await client.keyspaces.list()) {
+    const fields = removed.get(keyspace);
+    if (fields === undefined || state !== 'active' || replication !== 'raft') continue;
+    const { feeds } = await client.coordination.listFeeds({ keyspace }).catch((error: unknown) => {
+      // A token for a prefix can list no feeds, and does not change all rows.
+      if (!hasCode(error, 'HF_FORBIDDEN')) throw error;
+      return { feeds: [] };
+    });
+    for (const { name, where } of feeds) {
+      const field = findUsedField(fields, listConditionPaths(keyspace, where));
       if (field !== undefined)
         throw conflictError(
           `the feed ${name} uses ${formatSubject(keyspace, field)}, which the migrations remove: delete the feed first, and create it again after them`,
         );
     }
   }
+}
+
+/** The field of a statement that ends in `REMOVE field WHERE field IS NOT MISSING`, or `IS NOT NULL`. */
+function findRemovedField(text: string): FieldPath | undefined {
+  const { statement } = parseQuery(text);
+  if (statement.kind !== 'update' || statement.where.kind !== 'not') return undefined;
+  const test = statement.where.operand;
+  if (test.kind !== 'isNull' || test.operand.kind !== 'path') return undefined;
+  const tested = JSON.stringify(test.operand.path);
+  return statement.removals.find((path) => JSON.stringify(path) === tested);
 }

@@ -44,7 +44,7 @@ export class Answers {
     if (drop.includes(subject)) throw badRequest(`${subject} cannot be both dropped and renamed`);
     if (candidates.includes(rename[subject])) return rename[subject];
     throw badRequest(
-      `${subject} cannot be renamed to ${rename[subject]}: that needs a new field beside it, outside of arrays, records, unions and recursive models`,
+      `${subject} cannot be renamed to ${rename[subject]}: that needs an unclaimed new field beside it, outside of arrays, records, unions and recursive models`,
     );
   }
 

@@ -12,6 +12,7 @@ import {
   type GenerateOptions,
   NOTHING_GENERATED,
 } from './next-migration.ts';
+import { hasRules } from './schema-shape.ts';
 import { formatIndex, type IndexDeclaration } from './sql-text.ts';
 
 /** A keyspace as an application wants it. */
@@ -80,6 +81,10 @@ export async function compareDeclaration(
       await readState(client, name, call),
     ];
     if (own !== undefined) declared.set(name, toState(own));
+    if (own?.schema !== undefined && !hasRules(own.schema))
+      throw badRequest(
+        `${name}: the schema allows any value, so no change of a field would be noticed. If the model has a serializer or a transformation, declare it without that, or declare a schema`,
+      );
     if (ofFiles !== undefined)
       written.set(name, { ...ofFiles, schema: toState({ name, schema: ofFiles.schema }).schema });
     if (existing !== undefined) cluster.set(name, existing);
@@ -137,8 +142,8 @@ async function readState(
   };
 }
 
-/** Checks a declared keyspace, and gives its parts the form in which the cluster reports them. @throws HoldfastError */
-export function toState({ name, schema, indexes = [], settings = {} }: DeclaredKeyspace): KeyspaceState {
+/** Checks a declared keyspace, and gives its parts the form in which the cluster reports them. */
+function toState({ name, schema, indexes = [], settings = {} }: DeclaredKeyspace): KeyspaceState {
   if (settings.replication === 'leaderless' && (schema !== undefined || indexes.length > 0))
     throw badRequest(`${name}: a leaderless keyspace has neither a schema nor indexes`);
   try {

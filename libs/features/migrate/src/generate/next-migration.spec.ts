@@ -176,6 +176,14 @@ describe('renames', () => {
     ]);
   });
 
+  it('moves all fields before a gap can read them', () => {
+    const [old, next] = [object({ x: object({ a: TEXT }) }), object({ y: TEXT, x: object({ b: TEXT }) })];
+    expect(evolve(old, next, { rename: { 'users.x.a': 'b' } })[0].slice(2)).toEqual([
+      'UPDATE users SET x.b = x.a REMOVE x.a WHERE x.a IS NOT MISSING;',
+      GAP,
+    ]);
+  });
+
   it('moves a field beside a recursive one', () => {
     const [old, next] = ['a', 'b'].map((field) => ({
       ...object({ [field]: TEXT, x: { $ref: '#/$defs/x' } }),

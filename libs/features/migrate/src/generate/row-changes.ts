@@ -46,6 +46,7 @@ export function listRowChanges(
   answers: Answers,
 ): RowChanges {
   const changes: RowChanges = { backfills: [], removals: [], removed: [], renamed: [], retyped: [] };
+  const moves: string[] = [];
   const table = formatName(keyspace);
   const field = (path: readonly string[]): string => formatField(keyspace, path);
   const subject = (path: FieldPath): string => formatSubject(keyspace, path);
@@ -86,7 +87,7 @@ export function listRowChanges(
       if (target !== undefined && added.delete(target)) {
         sources.set(target, name);
         changes.renamed.push({ parent, from: name, to: target, shape: old });
-        changes.backfills.push(
+        moves.push(
           `UPDATE ${table} SET ${field([...parent, target])} = ${field(path)} ${formatRemoval(path)}`,
         );
       } else {
@@ -112,7 +113,8 @@ export function listRowChanges(
   }
 
   compare(...schemas, [], []);
-  return changes;
+  // The statement in a gap can read any field by its new name.
+  return { ...changes, backfills: [...moves, ...changes.backfills] };
 }
 
 function withoutFields(choice: Shape): Shape {

@@ -30,8 +30,8 @@ export interface Shape {
   readonly $recursion?: string | null;
 }
 
-/** The names of members, and null for all elements of an array or all values of a record. */
-export type FieldPath = readonly (string | null)[];
+/** The names of members, the positions of elements, and null for all elements of an array or all values of a record. */
+export type FieldPath = readonly (string | number | null)[];
 
 type Members = Readonly<Record<string, unknown>>;
 
@@ -262,10 +262,16 @@ export function findMember(
   return additionalProperties?.anyOf?.length === 0 ? undefined : additionalProperties;
 }
 
+/** Whether a JSON Schema has a keyword that is no annotation. */
+export function hasRules(schema: string): boolean {
+  const root = parseVerbatimJson(schema);
+  return isMembers(root) && Object.entries(root).some(([keyword, value]) => isRule(keyword, value));
+}
+
 /** The first of these fields that a path of an expression names or enters. */
 export function findUsedField(
   fields: readonly FieldPath[],
-  paths: readonly (readonly unknown[])[],
+  paths: readonly FieldPath[],
 ): FieldPath | undefined {
   return fields.find((field) =>
     paths.some((path) => field.every((step, i) => step === null || step === path[i])),

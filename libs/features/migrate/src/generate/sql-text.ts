@@ -24,18 +24,18 @@ export function formatName(name: string): string {
   return /^[a-z_]\w*$/i.test(name) && !WORDS.has(name.toUpperCase()) ? name : quoteName(name);
 }
 
-/** @param path names of members, positions of elements, and null for all elements */
-export function formatField(keyspace: string, path: readonly (string | number | null)[]): string {
+export function formatField(keyspace: string, path: FieldPath): string {
   const written = [...toWrittenPath([path[0] ?? 0], keyspace), ...path.slice(1)];
-  return written
-    .map((step) => (typeof step === 'string' ? `.${formatName(step)}` : `[${step ?? '*'}]`))
-    .join('')
-    .slice(1);
+  return written.map(formatStep).join('').slice(1);
 }
 
 /** A field with its keyspace, as questions and messages name it: `users.items[*].sku`. */
 export function formatSubject(keyspace: string, path: FieldPath): string {
-  return formatName(keyspace) + path.map((step) => (step === null ? '[*]' : `.${formatName(step)}`)).join('');
+  return formatName(keyspace) + path.map(formatStep).join('');
+}
+
+function formatStep(step: FieldPath[number]): string {
+  return typeof step === 'string' ? `.${formatName(step)}` : `[${step ?? '*'}]`;
 }
 
 /** The expression for a JSON value. */
@@ -72,7 +72,7 @@ export function formatIndex(keyspace: string, index: IndexDeclaration): string {
 }
 
 /** The paths of the fields and the condition of a `CREATE INDEX` statement. @throws HoldfastError as {@link listConditionPaths} */
-export function listIndexPaths(text: string): readonly (readonly unknown[])[] {
+export function listIndexPaths(text: string): readonly FieldPath[] {
   const index = parseIndexStatement(text);
   if (index?.kind !== 'create') throw new TypeError('the statement creates no index');
   return [
@@ -82,10 +82,7 @@ export function listIndexPaths(text: string): readonly (readonly unknown[])[] {
 }
 
 /** The paths of the fields that a condition without parameters reads. @throws HoldfastError `HF_QUERY_INVALID` */
-export function listConditionPaths(
-  keyspace: string,
-  text: string | undefined,
-): readonly (readonly unknown[])[] {
+export function listConditionPaths(keyspace: string, text: string | undefined): readonly FieldPath[] {
   if (text === undefined) return [];
   try {
     return bindCondition({ text, parameters: [] }, keyspace, undefined).fields.map(({ steps }) => steps);
@@ -94,7 +91,7 @@ export function listConditionPaths(
   }
 }
 
-function toIndexedPath(field: string): readonly (string | number | null)[] {
+function toIndexedPath(field: string): FieldPath {
   const { path, steps = [] } = parseIndexField(field);
   return [...(path[0] === '_value' ? path.slice(1) : path), ...steps];
 }

@@ -205,6 +205,16 @@ describe('renames', () => {
     expect(() => change(declare('a'), declare('b', { fields: ['x.a'] }), { rename })).not.toThrow();
   });
 
+  it('refuses an index on the old name of a field within a renamed object', () => {
+    const declare = (outer: string, inner: string): KeyspaceState => ({
+      ...withIndexes({ name: 'i', fields: [`${outer}.x`] }),
+      schema: JSON.stringify(object({ [outer]: object({ [inner]: TEXT }) })),
+    });
+    expect(() => change(declare('a', 'x'), declare('b', 'y'), { rename })).toThrow(
+      'the index i uses users.b.x,',
+    );
+  });
+
   it('moves an object before its fields, and asks about them by its new name', () => {
     const [old, next] = [object({ a: object({ x: TEXT }) }), object({ b: object({ y: TEXT }) })];
     expect(change(withSchema(old), withSchema(next), { rename }).questions).toEqual([
@@ -249,6 +259,39 @@ describe('conversions', () => {
     expect(JSON.parse(generated.files['0003_users.complete.json'])).toEqual(
       object({ cents: INTEGER, price: TEXT }, ['cents']),
     );
+  });
+});
+
+describe('several keyspaces', () => {
+  /** The kind of each line, if both keyspaces lose `old`, and get a field without a default and a unique index. */
+  function listSteps(options: GenerateOptions, added = {}): string[][] {
+    const declare = (fields: object, ...indexes: IndexDeclaration[]): Map<string, KeyspaceState> =>
+      new Map(
+        ['p', 'q'].map((name) => [
+          name,
+          {
+            ...withSchema(object(fields)),
+            indexes: new Map(indexes.map((one) => [one.name, formatIndex(name, one)])),
+          },
+        ]),
+      );
+    const written = declare({ old: TEXT });
+    const declared = declare({ own: TEXT, ...added }, { name: 'i', fields: ['own'], unique: true });
+    return listLines(generateMigration({ declared, written, cluster: written }, options)).map((lines) =>
+      lines.flatMap((line) => /todo|SCHEMA|SET \w+ =|REMOVE|INDEX/.exec(line) ?? []),
+    );
+  }
+
+  it('removes no field before the gaps, checks and indexes of all', () => {
+    expect(listSteps({ drop: ['p.old', 'q.old'] })).toEqual([
+      ['SCHEMA', 'SCHEMA', 'todo', 'todo'],
+      ['todo', 'todo', 'SCHEMA', 'SCHEMA', 'INDEX', 'INDEX', 'REMOVE', 'SCHEMA', 'REMOVE', 'SCHEMA'],
+    ]);
+  });
+
+  it('moves fields after the schemas, and before the gaps of all', () => {
+    const [first] = listSteps({ rename: { 'p.old': 'b', 'q.old': 'b' } }, { b: TEXT });
+    expect(first).toEqual(['SCHEMA', 'SCHEMA', 'SET b =', 'SET b =', 'todo', 'todo']);
   });
 });
 

@@ -11,7 +11,7 @@ import {
   type Settings,
 } from './keyspace-state.ts';
 import { formatGap, isGap, listRowChanges, type RowChanges } from './row-changes.ts';
-import { addMember, findUsedField, forbidBoth, type Shape, Shapes } from './schema-shape.ts';
+import { addMember, type FieldPath, findUsedField, forbidBoth, type Shape, Shapes } from './schema-shape.ts';
 import { formatName, formatSubject, formatValue, listIndexPaths } from './sql-text.ts';
 
 /** A lower value of these settings can refuse writes. Their value 0 means no limit. */
@@ -149,19 +149,32 @@ function getSetting({ settings }: KeyspaceState, name: SettingName): string | nu
 /** A statement, a comment, or a schema to set. The name of its file has the suffix. */
 type Line = string | { readonly keyspace: string; readonly schema: unknown; readonly suffix?: string };
 
-/** The lines that a schema needs in each migration. */
+/** What the change of a schema means for the indexes. */
 interface SchemaChange extends Pick<RowChanges, 'retyped'> {
   /** The old and new names of renamed fields. */
   readonly moved: readonly string[];
-  readonly first: readonly Line[];
-  readonly second: readonly Line[];
-  /** The end of the second one, if it removes fields. */
-  readonly removals: readonly Line[];
+  /** The dropped fields, and the old names of the renamed ones. */
+  readonly lost: readonly FieldPath[];
 }
 
-/** The statements of one migration, and the schemas that they set, by keyspace. A statement can depend on the number of its file. */
+/**
+ * The statements of one migration. Each stage has those of all keyspaces, because the statement in a gap can read another keyspace, by
+ * the new names of its fields. Whatever can fail because of the rows precedes the first removal, so that they can still be repaired.
+ */
 class Phase {
-  readonly lines: Line[] = [];
+  /** Keyspaces, settings, and the drops of indexes. */
+  readonly preparations: Line[] = [];
+  readonly expansions: Line[] = [];
+  readonly moves: Line[] = [];
+  readonly backfills: Line[] = [];
+  readonly checks: Line[] = [];
+  readonly builds: Line[] = [];
+  readonly removals: Line[] = [];
+
+  get lines(): readonly Line[] {
+    const { preparations, expansions, moves, backfills, checks, builds, removals } = this;
+    return [preparations, expansions, moves, backfills, checks, builds, removals].flat();
+  }
 
   toFiles(number: string, name: string, heading: readonly string[]): Record<string, string> {
     const schemas: Record<string, string> = {};
@@ -192,7 +205,7 @@ class Draft {
 
   drop(keyspace: string): void {
     this.answers.ask(formatName(keyspace));
-    this.#second.lines.push(`DROP KEYSPACE ${formatName(keyspace)};`);
+    this.#second.removals.push(`DROP KEYSPACE ${formatName(keyspace)};`);
   }
 
   /** @param isWritten the files create it. Otherwise all of it is written, in statements that leave an existing keyspace as it is */
@@ -203,7 +216,11 @@ class Draft {
     named: Settings,
     isWritten: boolean,
   ): void {
-    const [first, second, table] = [this.#first.lines, this.#second.lines, formatName(keyspace)];
+    const [first, second, table] = [
+      this.#first.preparations,
+      this.#second.preparations,
+      formatName(keyspace),
+    ];
     const before = existing ?? after;
     const assign = (state: KeyspaceState, names: readonly SettingName[]): string =>
       `(${names.map((name) => `${name} = ${formatValue(getSetting(state, name))}`).join(', ')})`;
@@ -226,8 +243,8 @@ class Draft {
         );
     }
 
-    this.#refuseStaleIndexes(keyspace, before, after);
     const schema = this.#changeSchema(keyspace, before.schema, after.schema, isWritten);
+    refuseStaleIndexes(keyspace, after, schema.lost);
     const getsSchema = before.schema === undefined && after.schema !== undefined;
     const indexes = listIndexChanges(
       keyspace,
@@ -235,9 +252,10 @@ class Draft {
       { ...schema, getsSchema, isWritten },
       this.answers,
     );
-    first.push(...indexes.first.drops, ...schema.first, ...indexes.first.builds);
-    // Whatever can fail because of the rows comes before the first removal, so that they can still be repaired.
-    second.push(...indexes.second.drops, ...schema.second, ...indexes.second.builds, ...schema.removals);
+    first.push(...indexes.first.drops);
+    second.push(...indexes.second.drops);
+    this.#first.builds.push(...indexes.first.builds);
+    this.#second.builds.push(...indexes.second.builds);
   }
 
   toFiles(name: string): Record<string, string> {
@@ -254,75 +272,79 @@ class Draft {
     return Object.fromEntries(files);
   }
 
-  /** An index on a field that the model has lost would be empty, and a unique one would no longer refuse anything. */
-  #refuseStaleIndexes(
-    keyspace: string,
-    { schema: old }: KeyspaceState,
-    { schema: next, indexes }: KeyspaceState,
-  ): void {
-    if (old === undefined || next === undefined || this.#shapes.isSame(old, next)) return;
-    const lost = this.#shapes.listLostFields(this.#shapes.parse(old), this.#shapes.parse(next));
-    for (const [name, text] of lost.length === 0 ? [] : indexes) {
-      const field = findUsedField(lost, listIndexPaths(text));
-      if (field !== undefined)
-        throw badRequest(
-          `the index ${name} uses ${formatSubject(keyspace, field)}, which the model no longer has: change the index too, or remove it`,
-        );
-    }
-  }
-
   #changeSchema(
     keyspace: string,
     old: string | undefined,
     next: string | undefined,
     isWritten: boolean,
   ): SchemaChange {
-    const shapes = this.#shapes;
-    const nothing: SchemaChange = { first: [], second: [], removals: [], retyped: [], moved: [] };
+    const [shapes, first, second] = [this.#shapes, this.#first, this.#second];
+    const nothing: SchemaChange = { retyped: [], moved: [], lost: [] };
     if (next === undefined) {
       if (old === undefined) return nothing;
       this.answers.ask(`schema:${formatName(keyspace)}`);
-      return { ...nothing, first: [`ALTER KEYSPACE ${formatName(keyspace)} DROP SCHEMA;`] };
+      first.expansions.push(`ALTER KEYSPACE ${formatName(keyspace)} DROP SCHEMA;`);
+      return nothing;
     }
     const final = { keyspace, schema: parseVerbatimJson(next) };
-    if (shapes.isSame(old, next)) return isWritten ? nothing : { ...nothing, first: [final] };
+    if (shapes.isSame(old, next)) {
+      if (!isWritten) first.expansions.push(final);
+      return nothing;
+    }
     this.revalidated.push(keyspace);
     if (old === undefined) {
       const task = `Convert the rows of ${formatName(keyspace)} that its first schema does not accept, if there can be any.`;
-      return { ...nothing, second: [formatGap(task), final] };
+      second.backfills.push(formatGap(task));
+      second.checks.push(final);
+      return nothing;
     }
     const [a, b] = [shapes.parse(old), shapes.parse(next)];
-    const { backfills, removals, removed, renamed, retyped } = listRowChanges(
+    const { moves, backfills, removals, removed, renamed, retyped } = listRowChanges(
       keyspace,
       [a, b],
       shapes,
       this.answers,
     );
-    // The second migration repeats the backfills for what the old version has written meanwhile. During a rename, it is stopped.
-    const repeat = (statements: readonly string[]): readonly string[] =>
-      this.answers.hasRenames ? [] : statements;
-    if (shapes.includes(b, a, true)) {
-      // The only gaps can be those of recursive parts, which the comparison of the whole has cleared.
-      const statements = backfills.filter((line) => !isGap(line));
-      return { ...nothing, first: [final, ...statements], second: repeat(statements), retyped };
+    const isWider = shapes.includes(b, a, true);
+    // The only gaps of a wider schema can be those of recursive parts, which the comparison of the whole has cleared.
+    const statements = isWider ? backfills.filter((line) => !isGap(line)) : backfills;
+    first.backfills.push(...statements);
+    // The second migration repeats them for what the old version has written meanwhile. During a rename, that version is stopped.
+    if (!this.answers.hasRenames) second.backfills.push(...statements);
+    if (isWider) {
+      first.expansions.push(final);
+      return { ...nothing, retyped };
     }
+
     const allowRemoved = (shape: Shape): Shape =>
       removed.reduce((own, member) => addMember(own, ...member), shape);
-    const moved = renamed.reduce((own, { parent, to, shape }) => addMember(own, [...parent, to], shape), a);
+    const withNewNames = renamed.reduce(
+      (own, { parent, to, shape }) => addMember(own, [...parent, to], shape),
+      a,
+    );
     // No row can have both names of a field, so a move never replaces a value.
     const between = renamed.reduce(
       (own, { parent, from, to, shape }) =>
         forbidBoth(addMember(own, [...parent, from], shape), parent, from, to),
-      allowRemoved(shapes.widen(moved, b)),
+      allowRemoved(shapes.widen(withNewNames, b)),
     );
-    const complete = { keyspace, schema: shapes.format(allowRemoved(b)), suffix: '.complete' };
-    const checks = removals.length === 0 ? [final] : backfills.some(isGap) ? [complete] : [];
-    return {
-      first: [{ keyspace, schema: shapes.format(between) }, ...backfills],
-      second: [...repeat(backfills), ...checks],
-      removals: removals.length === 0 ? [] : [...removals, final],
-      moved: renamed.flatMap(({ from, to }) => [from, to]),
-      retyped,
-    };
+    first.expansions.push({ keyspace, schema: shapes.format(between) });
+    first.moves.push(...moves);
+    if (removals.length > 0 && backfills.some(isGap))
+      second.checks.push({ keyspace, schema: shapes.format(allowRemoved(b)), suffix: '.complete' });
+    (removals.length === 0 ? second.checks : second.removals).push(...removals, final);
+    const moved = renamed.flatMap(({ from, to }) => [from, to]);
+    return { retyped, moved, lost: shapes.listLostFields(withNewNames, b) };
+  }
+}
+
+/** An index on a field that the model has lost would be empty, and a unique one would no longer refuse anything. */
+function refuseStaleIndexes(keyspace: string, { indexes }: KeyspaceState, lost: readonly FieldPath[]): void {
+  for (const [name, text] of lost.length === 0 ? [] : indexes) {
+    const field = findUsedField(lost, listIndexPaths(text));
+    if (field !== undefined)
+      throw badRequest(
+        `the index ${name} uses ${formatSubject(keyspace, field)}, which the model no longer has: change the index too, or remove it`,
+      );
   }
 }

@@ -15,7 +15,9 @@ interface Rename {
 
 /** The statements that bring rows from one schema to another. */
 export interface RowChanges {
-  /** They can be repeated. Except for those of a rename, they can run while both versions of the application write. */
+  /** They rename fields, while the application is stopped. */
+  readonly moves: string[];
+  /** They can run while both versions of the application write, and can be repeated. */
   readonly backfills: string[];
   /** They run when the old version has stopped. */
   readonly removals: string[];
@@ -45,8 +47,14 @@ export function listRowChanges(
   shapes: Shapes,
   answers: Answers,
 ): RowChanges {
-  const changes: RowChanges = { backfills: [], removals: [], removed: [], renamed: [], retyped: [] };
-  const moves: string[] = [];
+  const changes: RowChanges = {
+    moves: [],
+    backfills: [],
+    removals: [],
+    removed: [],
+    renamed: [],
+    retyped: [],
+  };
   const table = formatName(keyspace);
   const field = (path: readonly string[]): string => formatField(keyspace, path);
   const subject = (path: FieldPath): string => formatSubject(keyspace, path);
@@ -87,7 +95,7 @@ export function listRowChanges(
       if (target !== undefined && added.delete(target)) {
         sources.set(target, name);
         changes.renamed.push({ parent, from: name, to: target, shape: old });
-        moves.push(
+        changes.moves.push(
           `UPDATE ${table} SET ${field([...parent, target])} = ${field(path)} ${formatRemoval(path)}`,
         );
       } else {
@@ -113,8 +121,7 @@ export function listRowChanges(
   }
 
   compare(...schemas, [], []);
-  // The statement in a gap can read any field by its new name.
-  return { ...changes, backfills: [...moves, ...changes.backfills] };
+  return changes;
 }
 
 function withoutFields(choice: Shape): Shape {

@@ -4,10 +4,14 @@ import type { KeyspaceState } from './keyspace-state.ts';
 import { formatGap } from './row-changes.ts';
 import { formatName } from './sql-text.ts';
 
-/** The statements of one migration that come before its schema, and those after it. An index takes its types from the schema. */
+/** The statements for indexes. An index takes its types from the schema, so it is dropped before that changes, and built after. */
 interface IndexSteps {
+  /** They precede the schemas of the first migration. */
   readonly drops: string[];
-  readonly builds: string[];
+  /** They follow its schemas. */
+  readonly first: string[];
+  /** They follow the checks of the second migration. */
+  readonly second: string[];
 }
 
 interface Circumstances {
@@ -15,8 +19,6 @@ interface Circumstances {
   readonly retyped: readonly string[];
   /** The old and new names of renamed fields. A row that loses a field can begin to match the condition of a unique index. */
   readonly moved: readonly string[];
-  /** The second migration gives the keyspace its first schema. */
-  readonly getsSchema: boolean;
   /** The files create the keyspace. Otherwise its existing indexes are written too. */
   readonly isWritten: boolean;
 }
@@ -25,14 +27,14 @@ interface Circumstances {
 export function listIndexChanges(
   keyspace: string,
   [{ indexes: before }, { indexes: after }]: readonly [KeyspaceState, KeyspaceState],
-  { retyped, moved, getsSchema, isWritten }: Circumstances,
+  { retyped, moved, isWritten }: Circumstances,
   answers: Answers,
-): { readonly first: IndexSteps; readonly second: IndexSteps } {
+): IndexSteps {
   const table = formatName(keyspace);
-  const [first, second]: IndexSteps[] = [0, 1].map(() => ({ drops: [], builds: [] }));
+  const [drops, first, second, replacements]: string[][] = [[], [], [], []];
   const drop = (name: string): string => `DROP INDEX IF EXISTS ${formatName(name)} ON ${table};`;
   const isRebuilt = (text: string): boolean => hasField(text, [...retyped, ...moved]);
-  const isSecond = (text: string): boolean => getsSchema || isUnique(text) || isRebuilt(text);
+  const isSecond = (text: string): boolean => isUnique(text) || isRebuilt(text);
   const getsUnique = [...after].some(([name, text]) => isUnique(text) && before.get(name) !== text);
   /** The indexes that stay until the new ones are built. */
   const kept = new Set<string>();
@@ -42,30 +44,30 @@ export function listIndexChanges(
     if (isRebuilt(old)) {
       const task = `A field of ${formatName(name)} changes its type, so the index is missing until the second migration. Delete this comment to accept that.`;
       const isMissed = !answers.hasRenames && (next === old || isUnique(old));
-      first.drops.push(...(isMissed ? [formatGap(task)] : []), drop(name));
+      drops.push(...(isMissed ? [formatGap(task)] : []), drop(name));
     } else if (next !== old) {
       // The previous version can need an index for its joins. The next one can write what a unique index refuses, unless a new one
       // takes over its rule.
       const waits = (getsUnique && isUnique(old)) || (next === undefined ? !isUnique(old) : isSecond(next));
-      if (waits && !getsSchema) kept.add(name);
-      else (waits ? second : first).drops.push(drop(name));
+      if (waits) kept.add(name);
+      else drops.push(drop(name));
     }
   }
   for (const [name, text] of after) {
     if (kept.delete(name)) {
       let spare = `${name}_next`;
       while (before.has(spare) || after.has(spare)) spare += '_';
-      const steps = [drop(name), `${text};`];
       const interim = text.replace(`INDEX ${formatName(name)}`, () => `INDEX ${formatName(spare)}`);
-      second.builds.push(...(isUnique(text) ? [`${interim};`, ...steps, drop(spare)] : steps));
+      if (isUnique(text)) second.push(`${interim};`);
+      replacements.push(drop(name), `${text};`, ...(isUnique(text) ? [drop(spare)] : []));
     } else if (before.get(name) !== text || isRebuilt(text)) {
-      (isSecond(text) ? second : first).builds.push(`${text};`);
+      (isSecond(text) ? second : first).push(`${text};`);
     } else if (!isWritten) {
-      first.builds.push(`${text};`);
+      first.push(`${text};`);
     }
   }
-  second.builds.push(...[...kept].map(drop));
-  return { first, second };
+  // All new rules are enforced before an old one ends.
+  return { drops, first, second: [...second, ...replacements, ...[...kept].map(drop)] };
 }
 
 function isUnique(index: string): boolean {

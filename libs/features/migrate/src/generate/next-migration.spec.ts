@@ -228,6 +228,25 @@ describe('renames', () => {
 });
 
 describe('conversions', () => {
+  it('converts values, stores defaults, and then asks for new values, whatever the order of the fields', () => {
+    const next = object({ b: TEXT, c: { default: 1 }, a: INTEGER });
+    expect(evolve(object({ a: TEXT }), next)[0].slice(1)).toEqual([
+      expect.stringContaining('Convert the values of users.a'),
+      'UPDATE users SET c = 1 WHERE c IS MISSING;',
+      expect.stringContaining('Give users.b'),
+    ]);
+  });
+
+  it('lowers a limit after the rows have shrunk', () => {
+    const after = { ...withSchema(object({})), settings: { value_bytes_max: 9 } };
+    expect(listLines(change(withSchema(object({ a: TEXT })), after, { drop: ['users.a'] }))[1]).toEqual([
+      ON_REQUEST,
+      'UPDATE users REMOVE a WHERE a IS NOT MISSING;',
+      setSchema(3),
+      'ALTER KEYSPACE users SET (value_bytes_max = 9);',
+    ]);
+  });
+
   it('removes a field only after the unique indexes are replaced', () => {
     const declare = (name: string, ...fields: string[]): KeyspaceState => ({
       ...withIndexes({ name, fields, unique: true }),
@@ -334,6 +353,39 @@ describe('indexes', () => {
     ]);
     expect(listLines(change({ ...time, indexes }, text, { drop: ['index:users.i'] }))).toEqual([
       ['DROP INDEX IF EXISTS i ON users;', setSchema(2)],
+    ]);
+  });
+
+  it('builds all new unique ones before it drops one', () => {
+    expect(replace({ name: 'a', fields: ['a'] }, unique('b', 'LOWER(a)'))[0].slice(1)).toEqual([
+      'CREATE UNIQUE INDEX b ON users (LOWER(a));',
+      'DROP INDEX IF EXISTS a ON users;',
+      'CREATE INDEX a ON users (a);',
+    ]);
+    const after = { ...withIndexes(unique('b', 'a')), schema: JSON.stringify(object({ a: TEXT })) };
+    expect(listLines(change(withIndexes(unique('a', 'a')), after, { drop: ['index:users.a'] }))).toEqual([
+      [
+        ON_REQUEST,
+        GAP,
+        setSchema(2),
+        'CREATE UNIQUE INDEX b ON users (a);',
+        'DROP INDEX IF EXISTS a ON users;',
+      ],
+    ]);
+  });
+
+  it('rebuilds one on a time if the keyspace gets its first schema, or loses it', () => {
+    const plain = withIndexes({ name: 'i', fields: ['x[*].at'] });
+    const schema = object({ x: { type: 'array', items: object({ at: { ...TEXT, format: 'date' } }) } });
+    const typed = { ...plain, schema: JSON.stringify(schema) };
+    const [drop, build] = ['DROP INDEX IF EXISTS i ON users;', 'CREATE INDEX i ON users (x[*].at);'];
+    expect(listLines(change(plain, typed))).toEqual([
+      [GAP, drop],
+      [ON_REQUEST, GAP, setSchema(3), build],
+    ]);
+    expect(listLines(change(typed, plain, { drop: ['schema:users'] }))).toEqual([
+      [GAP, drop, 'ALTER KEYSPACE users DROP SCHEMA;'],
+      [ON_REQUEST, build],
     ]);
   });
 

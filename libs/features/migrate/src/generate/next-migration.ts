@@ -10,7 +10,7 @@ import {
   type SettingName,
   type Settings,
 } from './keyspace-state.ts';
-import { formatGap, isGap, listRowChanges, type RowChanges } from './row-changes.ts';
+import { formatGap, listRowChanges } from './row-changes.ts';
 import { addMember, type FieldPath, findUsedField, forbidBoth, type Shape, Shapes } from './schema-shape.ts';
 import { formatName, formatSubject, formatValue, listIndexPaths } from './sql-text.ts';
 
@@ -150,7 +150,9 @@ function getSetting({ settings }: KeyspaceState, name: SettingName): string | nu
 type Line = string | { readonly keyspace: string; readonly schema: unknown; readonly suffix?: string };
 
 /** What the change of a schema means for the indexes. */
-interface SchemaChange extends Pick<RowChanges, 'retyped'> {
+interface SchemaChange {
+  /** The names of the fields that become times, or cease to be. */
+  readonly retyped: readonly string[];
   /** The old and new names of renamed fields. */
   readonly moved: readonly string[];
   /** The dropped fields, and the old names of the renamed ones. */
@@ -166,14 +168,28 @@ class Phase {
   readonly preparations: Line[] = [];
   readonly expansions: Line[] = [];
   readonly moves: Line[] = [];
-  readonly backfills: Line[] = [];
+  /** They precede the defaults, which already have the new form. */
+  readonly conversions: Line[] = [];
+  readonly defaults: Line[] = [];
+  /** A missing value can be derived from all other fields. */
+  readonly values: Line[] = [];
   readonly checks: Line[] = [];
   readonly builds: Line[] = [];
   readonly removals: Line[] = [];
+  /** Rows may fit a lower limit only after the removals. */
+  readonly limits: Line[] = [];
 
   get lines(): readonly Line[] {
-    const { preparations, expansions, moves, backfills, checks, builds, removals } = this;
-    return [preparations, expansions, moves, backfills, checks, builds, removals].flat();
+    const changes = [this.moves, this.conversions, this.defaults, this.values].flat();
+    return [
+      this.preparations,
+      this.expansions,
+      changes,
+      this.checks,
+      this.builds,
+      this.removals,
+      this.limits,
+    ].flat();
   }
 
   toFiles(number: string, name: string, heading: readonly string[]): Record<string, string> {
@@ -216,11 +232,7 @@ class Draft {
     named: Settings,
     isWritten: boolean,
   ): void {
-    const [first, second, table] = [
-      this.#first.preparations,
-      this.#second.preparations,
-      formatName(keyspace),
-    ];
+    const [first, limits, table] = [this.#first.preparations, this.#second.limits, formatName(keyspace)];
     const before = existing ?? after;
     const assign = (state: KeyspaceState, names: readonly SettingName[]): string =>
       `(${names.map((name) => `${name} = ${formatValue(getSetting(state, name))}`).join(', ')})`;
@@ -238,24 +250,17 @@ class Draft {
           ),
         );
       else
-        (LIMITS.includes(name) && next < old ? second : first).push(
+        (LIMITS.includes(name) && next < old ? limits : first).push(
           `ALTER KEYSPACE ${table} SET ${assign(after, [name])};`,
         );
     }
 
     const schema = this.#changeSchema(keyspace, before.schema, after.schema, isWritten);
     refuseStaleIndexes(keyspace, after, schema.lost);
-    const getsSchema = before.schema === undefined && after.schema !== undefined;
-    const indexes = listIndexChanges(
-      keyspace,
-      [before, after],
-      { ...schema, getsSchema, isWritten },
-      this.answers,
-    );
-    first.push(...indexes.first.drops);
-    second.push(...indexes.second.drops);
-    this.#first.builds.push(...indexes.first.builds);
-    this.#second.builds.push(...indexes.second.builds);
+    const indexes = listIndexChanges(keyspace, [before, after], { ...schema, isWritten }, this.answers);
+    first.push(...indexes.drops);
+    this.#first.builds.push(...indexes.first);
+    this.#second.builds.push(...indexes.second);
   }
 
   toFiles(name: string): Record<string, string> {
@@ -284,7 +289,7 @@ class Draft {
       if (old === undefined) return nothing;
       this.answers.ask(`schema:${formatName(keyspace)}`);
       first.expansions.push(`ALTER KEYSPACE ${formatName(keyspace)} DROP SCHEMA;`);
-      return nothing;
+      return { ...nothing, retyped: shapes.listTimes(shapes.parse(old)) };
     }
     const final = { keyspace, schema: parseVerbatimJson(next) };
     if (shapes.isSame(old, next)) {
@@ -294,23 +299,25 @@ class Draft {
     this.revalidated.push(keyspace);
     if (old === undefined) {
       const task = `Convert the rows of ${formatName(keyspace)} that its first schema does not accept, if there can be any.`;
-      second.backfills.push(formatGap(task));
+      second.conversions.push(formatGap(task));
       second.checks.push(final);
-      return nothing;
+      return { ...nothing, retyped: shapes.listTimes(shapes.parse(next)) };
     }
     const [a, b] = [shapes.parse(old), shapes.parse(next)];
-    const { moves, backfills, removals, removed, renamed, retyped } = listRowChanges(
+    const { moves, conversions, defaults, values, removals, removed, renamed, retyped } = listRowChanges(
       keyspace,
       [a, b],
       shapes,
       this.answers,
     );
     const isWider = shapes.includes(b, a, true);
-    // The only gaps of a wider schema can be those of recursive parts, which the comparison of the whole has cleared.
-    const statements = isWider ? backfills.filter((line) => !isGap(line)) : backfills;
-    first.backfills.push(...statements);
-    // The second migration repeats them for what the old version has written meanwhile. During a rename, that version is stopped.
-    if (!this.answers.hasRenames) second.backfills.push(...statements);
+    // The second migration repeats the backfills for what the old version has written meanwhile. During a rename, it is stopped.
+    for (const phase of this.answers.hasRenames ? [first] : [first, second]) {
+      // The only gaps of a wider schema can be those of recursive parts, which the comparison of the whole has cleared.
+      if (!isWider) phase.conversions.push(...conversions);
+      phase.defaults.push(...defaults);
+      phase.values.push(...values);
+    }
     if (isWider) {
       first.expansions.push(final);
       return { ...nothing, retyped };
@@ -330,7 +337,7 @@ class Draft {
     );
     first.expansions.push({ keyspace, schema: shapes.format(between) });
     first.moves.push(...moves);
-    if (removals.length > 0 && backfills.some(isGap))
+    if (removals.length > 0 && conversions.length + values.length > 0)
       second.checks.push({ keyspace, schema: shapes.format(allowRemoved(b)), suffix: '.complete' });
     (removals.length === 0 ? second.checks : second.removals).push(...removals, final);
     const moved = renamed.flatMap(({ from, to }) => [from, to]);

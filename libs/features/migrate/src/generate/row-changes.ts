@@ -17,8 +17,12 @@ interface Rename {
 export interface RowChanges {
   /** They rename fields, while the application is stopped. */
   readonly moves: string[];
+  /** The gaps for values of another type. */
+  readonly conversions: string[];
   /** They can run while both versions of the application write, and can be repeated. */
-  readonly backfills: string[];
+  readonly defaults: string[];
+  /** The gaps for required fields without a default. */
+  readonly values: string[];
   /** They run when the old version has stopped. */
   readonly removals: string[];
   /** The fields that the removals are for, with their rules. */
@@ -29,15 +33,9 @@ export interface RowChanges {
   readonly retyped: string[];
 }
 
-const GAP = '-- holdfast:todo';
-
-export function isGap(line: string): boolean {
-  return line.startsWith(GAP);
-}
-
 /** A comment that keeps `migrate` from running the file, until the user has replaced it. */
 export function formatGap(task: string): string {
-  return `${GAP} ${task.replaceAll(/\s/g, ' ')}`;
+  return `-- holdfast:todo ${task.replaceAll(/\s/g, ' ')}`;
 }
 
 /** Compares two schemas field by field, and also within nested objects. A change without one obvious statement becomes a gap. */
@@ -49,7 +47,9 @@ export function listRowChanges(
 ): RowChanges {
   const changes: RowChanges = {
     moves: [],
-    backfills: [],
+    conversions: [],
+    defaults: [],
+    values: [],
     removals: [],
     removed: [],
     renamed: [],
@@ -60,11 +60,6 @@ export function listRowChanges(
   const subject = (path: FieldPath): string => formatSubject(keyspace, path);
   const formatRemoval = (path: readonly string[]): string =>
     `REMOVE ${field(path)} WHERE ${field(path)} IS NOT MISSING;`;
-  const gap = (task: string): number => changes.backfills.push(formatGap(task));
-  const isTime = (shape: Shape): boolean => {
-    const choices = shapes.listChoices(shape).filter(({ type }) => type !== 'null');
-    return choices.length > 0 && choices.every(({ format }) => format === 'date' || format === 'date-time');
-  };
 
   /** @param oldPath differs from `path` within a renamed object */
   function compare(old: Shape, next: Shape, path: readonly string[], oldPath: readonly string[]): void {
@@ -77,8 +72,10 @@ export function listRowChanges(
     for (const lost of shapes.listLostFields(toRest(old), toRest(next)))
       answers.ask(subject([...path, ...lost]));
     if (!shapes.includes(toRest(next), toRest(old)))
-      gap(
-        `Convert the values of ${subject(path)} that the new model does not accept or would read only in part, if there can be any.`,
+      changes.conversions.push(
+        formatGap(
+          `Convert the values of ${subject(path)} that the new model does not accept or would read only in part, if there can be any.`,
+        ),
       );
   }
 
@@ -107,7 +104,7 @@ export function listRowChanges(
       const [path, source] = [[...parent, name], sources.get(name) ?? name];
       const old = findMember(a, source);
       if (old !== undefined) {
-        if (isTime(old) !== isTime(shape)) changes.retyped.push(name);
+        if (shapes.isTime(old) !== shapes.isTime(shape)) changes.retyped.push(name);
         compare(old, shape, path, [...oldParent, source]);
       }
       const becomesRequired = isRequired.has(name) && !wasRequired.has(source);
@@ -115,8 +112,8 @@ export function listRowChanges(
       const needsDefault = becomesRequired || (added.has(name) && shape['default'] !== null);
       const fill = (value: string): string =>
         `UPDATE ${table} SET ${field(path)} = ${value} WHERE ${field(path)} IS MISSING${within};`;
-      if (needsDefault && 'default' in shape) changes.backfills.push(fill(formatValue(shape['default'])));
-      else if (becomesRequired) gap(`Give ${subject(path)} a value: ${fill('…')}`);
+      if (needsDefault && 'default' in shape) changes.defaults.push(fill(formatValue(shape['default'])));
+      else if (becomesRequired) changes.values.push(formatGap(`Give ${subject(path)} a value: ${fill('…')}`));
     }
   }
 

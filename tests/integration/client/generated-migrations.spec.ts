@@ -372,6 +372,27 @@ it('lets a migration remove a field of a feed from some rows', async () => {
   expect(await app.read()).toEqual([{}]);
 });
 
+it('keeps a unique index through a first schema, a time in a union, and a dropped schema', async () => {
+  const app = createApplication();
+  const indexes = { at: { fields: ['at'], unique: true }, live: { fields: ['n'], where: 'at IS NULL' } };
+  const variant = (kind: string) => z.object({ kind: z.literal(kind), n: z.int(), at: z.iso.datetime() });
+  const steps: [Declaration[string]['model'], string[]][] = [
+    [undefined, []],
+    [z.discriminatedUnion('kind', [variant('a'), variant('b')]), []],
+    [z.discriminatedUnion('kind', [variant('a'), variant('b').extend({ at: z.string() })]), []],
+    [z.discriminatedUnion('kind', [variant('a'), variant('b')]), []],
+    [undefined, [`schema:${app.name}`]],
+  ];
+  const row = { kind: 'a', n: 1, at: '2026-01-02T03:04:05Z' };
+  for (const [own, drop] of steps) {
+    await app.generate({ ...(own && { model: own }), indexes }, { drop });
+    await app.migrate(true);
+    await app.rows.set('1', row);
+    await expect(app.rows.set('2', row)).rejects.toMatchObject({ code: 'HF_NOT_UNIQUE' });
+  }
+  expect(Object.values(app.files).join()).not.toContain('EXISTS live');
+});
+
 it('refuses a model whose fields are unknown', async () => {
   const Hidden = z.object({ a: z.string() }).transform((row) => row);
   await expect(createApplication().generate({ model: Hidden })).rejects.toThrow('allows any value');

@@ -1,5 +1,6 @@
 import { tokenize } from '@holdfast/query';
 import type { Answers } from './answers.ts';
+import { createIndexDescriber } from './index-types.ts';
 import type { KeyspaceState } from './keyspace-state.ts';
 import { formatGap } from './row-changes.ts';
 import { formatName } from './sql-text.ts';
@@ -15,8 +16,8 @@ interface IndexSteps {
 }
 
 interface Circumstances {
-  /** The names of the fields that become times, or cease to be. */
-  readonly retyped: readonly string[];
+  /** The schema before the migrations, and those under which they build indexes, as JSON texts. Empty if it does not change. */
+  readonly schemas: readonly (string | undefined)[];
   /** The old and new names of renamed fields. A row that loses a field can begin to match the condition of a unique index. */
   readonly moved: readonly string[];
   /** The files create the keyspace. Otherwise its existing indexes are written too. */
@@ -27,14 +28,17 @@ interface Circumstances {
 export function listIndexChanges(
   keyspace: string,
   [{ indexes: before }, { indexes: after }]: readonly [KeyspaceState, KeyspaceState],
-  { retyped, moved, isWritten }: Circumstances,
+  { schemas, moved, isWritten }: Circumstances,
   answers: Answers,
 ): IndexSteps {
   const table = formatName(keyspace);
   const [drops, first, second, replacements]: string[][] = [[], [], [], []];
   const drop = (name: string): string => `DROP INDEX IF EXISTS ${formatName(name)} ON ${table};`;
-  const isRebuilt = (text: string): boolean => hasField(text, [...retyped, ...moved]);
-  const isSecond = (text: string): boolean => isUnique(text) || isRebuilt(text);
+  const describers = before.size + after.size === 0 ? [] : schemas.map(createIndexDescriber);
+  const isAffected = (text: string, own: typeof describers): boolean =>
+    hasName(text, moved) || new Set(own.map((describe) => describe(text))).size > 1;
+  const isRebuilt = (text: string): boolean => isAffected(text, describers);
+  const isSecond = (text: string): boolean => isUnique(text) || isAffected(text, describers.slice(1));
   const getsUnique = [...after].some(([name, text]) => isUnique(text) && before.get(name) !== text);
   /** The indexes that stay until the new ones are built. */
   const kept = new Set<string>();
@@ -60,8 +64,10 @@ export function listIndexChanges(
       const interim = text.replace(`INDEX ${formatName(name)}`, () => `INDEX ${formatName(spare)}`);
       if (isUnique(text)) second.push(`${interim};`);
       replacements.push(drop(name), `${text};`, ...(isUnique(text) ? [drop(spare)] : []));
-    } else if (before.get(name) !== text || isRebuilt(text)) {
+    } else if (before.get(name) !== text) {
       (isSecond(text) ? second : first).push(`${text};`);
+    } else if (isRebuilt(text)) {
+      second.push(`${text};`);
     } else if (!isWritten) {
       first.push(`${text};`);
     }
@@ -74,12 +80,9 @@ function isUnique(index: string): boolean {
   return index.startsWith('CREATE UNIQUE');
 }
 
-/** Whether the fields or the condition of an index have one of these names without a cast. A false match only costs a rebuild. */
-function hasField(index: string, names: readonly string[]): boolean {
+/** Whether the fields or the condition of an index have one of these names. A false match only costs a rebuild. */
+function hasName(index: string, names: readonly string[]): boolean {
   const tokens = tokenize(index);
   const start = tokens.findIndex(({ kind, text }) => kind === 'symbol' && text === '(');
-  return tokens.some(
-    ({ kind, text }, at) =>
-      at > start && kind !== 'string' && names.includes(text) && tokens[at + 1]?.text !== '::',
-  );
+  return tokens.some(({ kind, text }, at) => at > start && kind !== 'string' && names.includes(text));
 }

@@ -389,6 +389,35 @@ describe('indexes', () => {
     ]);
   });
 
+  const TIME = { ...TEXT, format: 'date-time' };
+  it.each<[Omit<IndexDeclaration, 'name'>, boolean, (at: object) => object]>([
+    [{ fields: ['x.at'] }, true, (at) => ({ type: 'object', additionalProperties: at })],
+    [{ fields: ['x.at'] }, true, (at) => ({ oneOf: [object({ at, a: TEXT }), object({ at, b: TEXT })] })],
+    [{ fields: ['x'] }, true, (at) => ({ type: 'array', items: at })],
+    [{ fields: ['a'], where: "x > '2026-01-01'" }, true, (at) => at],
+    [{ fields: ['a'], where: 'x IS NULL' }, false, (at) => at],
+    [{ fields: ['TIME_MS(x)', 'x::timestamptz'] }, false, (at) => at],
+  ])('knows whether %j depends on the type of a time: %s', (index, isRebuilt, create) => {
+    const [text, time] = [TEXT, TIME].map((at) => ({
+      ...withIndexes({ name: 'i', ...index }),
+      schema: JSON.stringify(object({ x: create(at) })),
+    }));
+    for (const generated of [change(text, time), change(time, text)])
+      expect(listLines(generated)[0].includes('DROP INDEX IF EXISTS i ON users;')).toBe(isRebuilt);
+  });
+
+  it('builds one on a new time at once, unless only the second schema makes it a time', () => {
+    const after = {
+      ...withIndexes({ name: 'i', fields: ['x.at'] }),
+      schema: JSON.stringify(object({ x: object({ at: TIME }) })),
+    };
+    const findBuild = (x: object): number =>
+      listLines(change(withSchema(object({ x })), after)).findIndex((lines) =>
+        lines.includes('CREATE INDEX i ON users (x.at);'),
+      );
+    expect([object({}), { type: 'object', additionalProperties: true }].map(findBuild)).toEqual([0, 1]);
+  });
+
   it('ignores the layout of a condition', () => {
     const [a, b] = ["a.b IN('x''',- 1) -- why", "a . b  IN ('x''', -1)"].map((where) =>
       withIndexes({ name: 'i', fields: ['a'], where }),

@@ -151,8 +151,8 @@ type Line = string | { readonly keyspace: string; readonly schema: unknown; read
 
 /** What the change of a schema means for the indexes. */
 interface SchemaChange {
-  /** The names of the fields that become times, or cease to be. */
-  readonly retyped: readonly string[];
+  /** The schema before the migrations, and those under which they build indexes, as JSON texts. Empty if it does not change. */
+  readonly schemas: readonly (string | undefined)[];
   /** The old and new names of renamed fields. */
   readonly moved: readonly string[];
   /** The dropped fields, and the old names of the renamed ones. */
@@ -284,12 +284,12 @@ class Draft {
     isWritten: boolean,
   ): SchemaChange {
     const [shapes, first, second] = [this.#shapes, this.#first, this.#second];
-    const nothing: SchemaChange = { retyped: [], moved: [], lost: [] };
+    const nothing: SchemaChange = { schemas: [], moved: [], lost: [] };
     if (next === undefined) {
       if (old === undefined) return nothing;
       this.answers.ask(`schema:${formatName(keyspace)}`);
       first.expansions.push(`ALTER KEYSPACE ${formatName(keyspace)} DROP SCHEMA;`);
-      return { ...nothing, retyped: shapes.listTimes(shapes.parse(old)) };
+      return { ...nothing, schemas: [old, undefined] };
     }
     const final = { keyspace, schema: parseVerbatimJson(next) };
     if (shapes.isSame(old, next)) {
@@ -301,10 +301,10 @@ class Draft {
       const task = `Convert the rows of ${formatName(keyspace)} that its first schema does not accept, if there can be any.`;
       second.conversions.push(formatGap(task));
       second.checks.push(final);
-      return { ...nothing, retyped: shapes.listTimes(shapes.parse(next)) };
+      return { ...nothing, schemas: [undefined, undefined, next] };
     }
     const [a, b] = [shapes.parse(old), shapes.parse(next)];
-    const { moves, conversions, defaults, values, removals, removed, renamed, retyped } = listRowChanges(
+    const { moves, conversions, defaults, values, removals, removed, renamed } = listRowChanges(
       keyspace,
       [a, b],
       shapes,
@@ -320,7 +320,7 @@ class Draft {
     }
     if (isWider) {
       first.expansions.push(final);
-      return { ...nothing, retyped };
+      return { ...nothing, schemas: [old, next] };
     }
 
     const allowRemoved = (shape: Shape): Shape =>
@@ -335,13 +335,15 @@ class Draft {
         forbidBoth(addMember(own, [...parent, from], shape), parent, from, to),
       allowRemoved(shapes.widen(withNewNames, b)),
     );
-    first.expansions.push({ keyspace, schema: shapes.format(between) });
+    const [expanded, complete] = [between, allowRemoved(b)].map((shape) => shapes.format(shape));
+    first.expansions.push({ keyspace, schema: expanded });
     first.moves.push(...moves);
     if (removals.length > 0 && conversions.length + values.length > 0)
-      second.checks.push({ keyspace, schema: shapes.format(allowRemoved(b)), suffix: '.complete' });
+      second.checks.push({ keyspace, schema: complete, suffix: '.complete' });
     (removals.length === 0 ? second.checks : second.removals).push(...removals, final);
     const moved = renamed.flatMap(({ from, to }) => [from, to]);
-    return { retyped, moved, lost: shapes.listLostFields(withNewNames, b) };
+    const schemas = [old, JSON.stringify(expanded), removals.length === 0 ? next : JSON.stringify(complete)];
+    return { schemas, moved, lost: shapes.listLostFields(withNewNames, b) };
   }
 }
 

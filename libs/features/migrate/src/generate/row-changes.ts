@@ -29,8 +29,6 @@ export interface RowChanges {
   readonly removed: Member[];
   /** An object precedes its fields. */
   readonly renamed: Rename[];
-  /** The names of the fields that become times, or cease to be. */
-  readonly retyped: string[];
 }
 
 /** A comment that keeps `migrate` from running the file, until the user has replaced it. */
@@ -53,7 +51,6 @@ export function listRowChanges(
     removals: [],
     removed: [],
     renamed: [],
-    retyped: [],
   };
   const table = formatName(keyspace);
   const field = (path: readonly string[]): string => formatField(keyspace, path);
@@ -103,10 +100,7 @@ export function listRowChanges(
     for (const [name, shape] of after) {
       const [path, source] = [[...parent, name], sources.get(name) ?? name];
       const old = findMember(a, source);
-      if (old !== undefined) {
-        if (shapes.isTime(old) !== shapes.isTime(shape)) changes.retyped.push(name);
-        compare(old, shape, path, [...oldParent, source]);
-      }
+      if (old !== undefined) compare(old, shape, path, [...oldParent, source]);
       const becomesRequired = isRequired.has(name) && !wasRequired.has(source);
       // A query does not know the defaults of a model, so it would overlook the rows without an optional field.
       const needsDefault = becomesRequired || (added.has(name) && shape['default'] !== null);

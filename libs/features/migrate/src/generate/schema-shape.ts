@@ -124,21 +124,6 @@ export class Shapes {
     });
   }
 
-  /** Whether statements and indexes take the values of a shape for times. */
-  isTime(shape: Shape): boolean {
-    const choices = this.listChoices(shape).filter(({ type }) => type !== 'null');
-    return choices.length > 0 && choices.every(({ format }) => format === 'date' || format === 'date-time');
-  }
-
-  /** The names of the fields that are times or arrays of times, at any depth. @param name that of the shape itself */
-  listTimes(shape: Shape, name?: string): readonly string[] {
-    if (name !== undefined && this.isTime(shape)) return [name];
-    return this.listChoices(shape).flatMap(({ properties = {}, items }) => [
-      ...Object.entries(properties).flatMap(([member, own]) => this.listTimes(own, member)),
-      ...(items === undefined ? [] : this.listTimes(items, name)),
-    ]);
-  }
-
   /** The alternatives of a shape, each with at most one type. */
   listChoices(shape: Shape): readonly Shape[] {
     this.#charge(1);

@@ -91,7 +91,8 @@ export function listConditionPaths(keyspace: string, text: string | undefined): 
   }
 }
 
-function toIndexedPath(field: string): FieldPath {
+/** The path in the document of a field of an index. @throws PathError, DefinitionError */
+export function toIndexedPath(field: string): FieldPath {
   const { path, steps = [] } = parseIndexField(field);
   return [...(path[0] === '_value' ? path.slice(1) : path), ...steps];
 }

@@ -92,7 +92,7 @@ class ExpectationError(HoldfastError):
 
 
 class UniqueViolationError(HoldfastError):
-    """Another row has this value of a unique index (`HF_NOT_UNIQUE`). `conflict` names it."""
+    """Another row has this value of a unique index (`HF_NOT_UNIQUE`). `HoldfastError.conflict` names it."""
 
 
 class SchemaViolationError(HoldfastError):

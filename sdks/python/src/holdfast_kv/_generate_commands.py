@@ -51,7 +51,9 @@ def _run_new(db: Client, args: argparse.Namespace) -> None:
     if any("-- holdfast:todo" in text for text in result.files.values()):
         print('replace each comment "-- holdfast:todo" before you apply its migration', file=sys.stderr)
     if decisions["rename"] and result.files:
-        print("a rename needs downtime: stop the application, and apply it with --on-request", file=sys.stderr)
+        print(
+            "a rename needs downtime: stop the application, and apply it with --on-request", file=sys.stderr
+        )
     paths = [str(Path(args.directory, name)) for name in result.files]
     _print(args, result, result.obstacles + paths or ["nothing differs"])
     if result.obstacles:

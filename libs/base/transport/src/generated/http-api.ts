@@ -2824,7 +2824,7 @@ export type CompareDeclarationBody = {
     readonly name?: string | undefined;
     /** The subjects of the questions whose answer is a drop. */
     readonly drop?: ReadonlyArray<string> | undefined;
-    /** The fields that have a new name. */
+    /** The fields that have a new name. The application must be stopped for the migrations of a rename. */
     readonly rename?: ReadonlyArray<{
         readonly subject: string;
         readonly to: string;

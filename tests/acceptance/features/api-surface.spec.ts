@@ -48,6 +48,8 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
   'the operations of a JSON Patch, which the proxy does not read': /^patchKey (op|path|from|value)$/,
   'sent only with a retry, so only in runs with faults':
     / Holdfast-(After-Revision|Repeated|Repeated-Since)$/,
+  'sent only by a transaction that keeps failing, so only by concurrent sessions':
+    /^executeTransaction retry_of$/,
   'sent only when a page of the result is too small': /^listKeyspaces after$| Holdfast-Keyspace-Id$/,
   'estimates, which the model cannot predict': /^listKeyspaces sizes$/,
   'migrations, whose statements the model sends by themselves, and which have tests of their own':

@@ -17,6 +17,8 @@ export function* enumerateOptions(random: Random, knowledge: Knowledge): Iterabl
   yield { operation: 'paged select', select, freshness: {}, paging };
   yield { operation: 'scan', listing: { keyspace: 'docs' }, freshness: {}, paging };
   yield { operation: 'range deletion', interval: { keyspace: 'docs', start: 'k010', end: 'k013' }, limit: 1 };
+  // Over HTTP, the client sends a prefix only if it is empty.
+  yield { operation: 'range deletion', interval: { keyspace: 'docs', prefix: '' }, limit: 1 };
   // A drawn statement that asks for batches can have a LIMIT, which excludes them.
   yield {
     operation: 'delete statement',

@@ -18,6 +18,7 @@ const COMMANDS: Readonly<Record<string, RegExp>> = {
   'curl http://GATEWAY:7700/readyz': /"ready"/,
   'holdfast cluster members': /^3 +voter +yes/m,
   'holdfast status --admin http://ADMIN:7800': /^3 +serving +yes/m,
+  'holdfast range explain KEYSPACE KEY': /^RANGE +FROM/,
   'holdfast doctor': /^ok /m,
   'holdfast job list': /backup-drill .*failed/,
   'holdfast job show ID': /"error":/,
@@ -77,6 +78,7 @@ it('the commands show and do what the pages say', async () => {
       // In a terminal, the command would ask.
       .replace('delete NAME', 'delete NAME --yes')
       .replace('NAME', 'carts')
+      .replace('KEYSPACE KEY', 'default hello')
       // The webhook must get no message.
       .replace('--queue QUEUE', '--queue events')
       // A queue exists from its first message on.

@@ -18,9 +18,8 @@ export async function refuseStaleFeeds(client: MigrationClient, due: readonly Mi
     const field = action.kind === 'change' ? findRemovedField(text) : undefined;
     if (field !== undefined) removed.set(action.keyspace, [...(removed.get(action.keyspace) ?? []), field]);
   }
-  for (const { name: keyspace, state, replication } of removed.size === 0
-    ? []
-    : await client.keyspaces.list()) {
+  if (removed.size === 0) return;
+  for (const { name: keyspace, state, replication } of await client.keyspaces.list()) {
     const fields = removed.get(keyspace);
     if (fields === undefined || state !== 'active' || replication !== 'raft') continue;
     const { feeds } = await client.coordination.listFeeds({ keyspace }).catch((error: unknown) => {

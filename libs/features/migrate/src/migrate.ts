@@ -30,8 +30,8 @@ export async function listMigrations(
  * it reports the progress in the records, and takes over if that run ends with work left.
  *
  * @returns the number of migrations that were completed during this call
- * @throws HoldfastError as {@link planRun} and {@link refuseStaleFeeds}, or with the file and the line of the statement that has failed. The statements before it
- * stay applied.
+ * @throws HoldfastError as {@link planRun} and {@link refuseStaleFeeds}, or with the file and the line of the statement that has
+ * failed. The statements before it stay applied.
  */
 export async function migrate(
   client: MigrationClient,

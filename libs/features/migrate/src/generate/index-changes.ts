@@ -1,9 +1,8 @@
-import { tokenize } from '@holdfast/query';
 import type { Answers } from './answers.ts';
 import { createIndexDescriber } from './index-types.ts';
 import type { KeyspaceState } from './keyspace-state.ts';
 import { formatGap } from './row-changes.ts';
-import { formatName } from './sql-text.ts';
+import { formatName, listIndexPaths } from './sql-text.ts';
 
 /** The statements for indexes. An index takes its types from the schema, so it is dropped before that changes, and built after. */
 interface IndexSteps {
@@ -15,20 +14,24 @@ interface IndexSteps {
   readonly second: string[];
 }
 
-interface Circumstances {
+/** What the change of a schema means for the indexes. */
+export interface SchemaEffects {
   /** The schema before the migrations, and those under which they build indexes, as JSON texts. Empty if it does not change. */
   readonly schemas: readonly (string | undefined)[];
   /** The old and new names of renamed fields. A row that loses a field can begin to match the condition of a unique index. */
   readonly moved: readonly string[];
-  /** The files create the keyspace. Otherwise its existing indexes are written too. */
-  readonly isWritten: boolean;
 }
 
-/** The statements that lead from the indexes of one state to those of another, in the first and in the second migration. */
+/**
+ * The statements that lead from the indexes of one state to those of another, in the first and in the second migration.
+ *
+ * @param isWritten the files create the keyspace. Otherwise its existing indexes are written too
+ */
 export function listIndexChanges(
   keyspace: string,
   [{ indexes: before }, { indexes: after }]: readonly [KeyspaceState, KeyspaceState],
-  { schemas, moved, isWritten }: Circumstances,
+  { schemas, moved }: SchemaEffects,
+  isWritten: boolean,
   answers: Answers,
 ): IndexSteps {
   const table = formatName(keyspace);
@@ -82,7 +85,5 @@ function isUnique(index: string): boolean {
 
 /** Whether the fields or the condition of an index have one of these names. A false match only costs a rebuild. */
 function hasName(index: string, names: readonly string[]): boolean {
-  const tokens = tokenize(index);
-  const start = tokens.findIndex(({ kind, text }) => kind === 'symbol' && text === '(');
-  return tokens.some(({ kind, text }, at) => at > start && kind !== 'string' && names.includes(text));
+  return names.length > 0 && listIndexPaths(index).some((path) => names.some((name) => path.includes(name)));
 }

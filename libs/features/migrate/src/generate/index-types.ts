@@ -1,9 +1,9 @@
 import { DefinitionError, parseIndexField } from '@holdfast/index';
-import { compileIndexCondition, parseIndexStatement, toFieldTypes } from '@holdfast/query';
+import { compileIndexCondition, NO_SCHEMA, toFieldTypes } from '@holdfast/query';
 import { createDefinition, Schema, SchemaError } from '@holdfast/schema';
 import { badRequest } from '@holdfast/wire';
 import type { FieldPath } from './schema-shape.ts';
-import { toIndexedPath } from './sql-text.ts';
+import { parseCreateIndex, toIndexedPath } from './sql-text.ts';
 
 /**
  * Tells what a schema makes of indexes: which of their fields are times, and which values their conditions select. A cluster refuses a
@@ -16,9 +16,9 @@ import { toIndexedPath } from './sql-text.ts';
 export function createIndexDescriber(schema: string | undefined): (statement: string) => string {
   const compiled = schema === undefined ? undefined : compile(schema);
   const isTime = (path: FieldPath): boolean => compiled?.isTime(path.map((step) => step ?? true)) === true;
+  const types = toFieldTypes(() => ({ ...NO_SCHEMA, isTime }));
   return (statement) => {
-    const index = parseIndexStatement(statement);
-    if (index?.kind !== 'create') throw new TypeError('the statement creates no index');
+    const index = parseCreateIndex(statement);
     const times = index.fields.map(({ path: text }) => {
       const [{ functions, collation, steps }, path] = [parseIndexField(text), toIndexedPath(text)];
       // An index has the elements of an array too.
@@ -29,7 +29,6 @@ export function createIndexDescriber(schema: string | undefined): (statement: st
       );
     });
     try {
-      const types = toFieldTypes(() => ({ isTime, declares: () => false, allows: () => true }));
       return JSON.stringify([
         times,
         index.where && compileIndexCondition(index.where, index.keyspace, types).where,

@@ -1,7 +1,7 @@
 import { parseVerbatimJson } from '@holdfast/json';
 import { badRequest } from '@holdfast/wire';
 import { Answers, type Decisions, type Question } from './answers.ts';
-import { listIndexChanges } from './index-changes.ts';
+import { listIndexChanges, type SchemaEffects } from './index-changes.ts';
 import {
   DEFAULT_SETTINGS,
   EMPTY_KEYSPACE,
@@ -149,12 +149,7 @@ function getSetting({ settings }: KeyspaceState, name: SettingName): string | nu
 /** A statement, a comment, or a schema to set. The name of its file has the suffix. */
 type Line = string | { readonly keyspace: string; readonly schema: unknown; readonly suffix?: string };
 
-/** What the change of a schema means for the indexes. */
-interface SchemaChange {
-  /** The schema before the migrations, and those under which they build indexes, as JSON texts. Empty if it does not change. */
-  readonly schemas: readonly (string | undefined)[];
-  /** The old and new names of renamed fields. */
-  readonly moved: readonly string[];
+interface SchemaChange extends SchemaEffects {
   /** The dropped fields, and the old names of the renamed ones. */
   readonly lost: readonly FieldPath[];
 }
@@ -257,7 +252,7 @@ class Draft {
 
     const schema = this.#changeSchema(keyspace, before.schema, after.schema, isWritten);
     refuseStaleIndexes(keyspace, after, schema.lost);
-    const indexes = listIndexChanges(keyspace, [before, after], { ...schema, isWritten }, this.answers);
+    const indexes = listIndexChanges(keyspace, [before, after], schema, isWritten, this.answers);
     first.push(...indexes.drops);
     this.#first.builds.push(...indexes.first);
     this.#second.builds.push(...indexes.second);

@@ -62,13 +62,13 @@ export function listRowChanges(
   function compare(old: Shape, next: Shape, path: readonly string[], oldPath: readonly string[]): void {
     const [a, b] = [shapes.findOnly(old, 'object'), shapes.findOnly(next, 'object')];
     const hasFields = a?.properties !== undefined && b?.properties !== undefined;
-    const toRest = (shape: Shape): Shape =>
-      hasFields ? { anyOf: shapes.listChoices(shape).map(withoutFields) } : shape;
+    const [oldRest, nextRest] = [old, next].map((shape): Shape =>
+      hasFields ? { anyOf: shapes.listChoices(shape).map(withoutFields) } : shape,
+    );
     if (hasFields) compareFields(a, b, path, oldPath);
     // No statement reaches the fields within an array, a record or a union, so they can be dropped, but not renamed.
-    for (const lost of shapes.listLostFields(toRest(old), toRest(next)))
-      answers.ask(subject([...path, ...lost]));
-    if (!shapes.includes(toRest(next), toRest(old)))
+    for (const lost of shapes.listLostFields(oldRest, nextRest)) answers.ask(subject([...path, ...lost]));
+    if (!shapes.includes(nextRest, oldRest))
       changes.conversions.push(
         formatGap(
           `Convert the values of ${subject(path)} that the new model does not accept or would read only in part, if there can be any.`,

@@ -71,10 +71,18 @@ export function formatIndex(keyspace: string, index: IndexDeclaration): string {
   return text;
 }
 
-/** The paths of the fields and the condition of a `CREATE INDEX` statement. @throws HoldfastError as {@link listConditionPaths} */
-export function listIndexPaths(text: string): readonly FieldPath[] {
+/** Parses a result of {@link formatIndex}. */
+export function parseCreateIndex(
+  text: string,
+): ReturnType<typeof parseIndexStatement> & { readonly kind: 'create' } {
   const index = parseIndexStatement(text);
   if (index?.kind !== 'create') throw new TypeError('the statement creates no index');
+  return index;
+}
+
+/** The paths of the fields and the condition of a `CREATE INDEX` statement. @throws HoldfastError as {@link listConditionPaths} */
+export function listIndexPaths(text: string): readonly FieldPath[] {
+  const index = parseCreateIndex(text);
   return [
     ...index.fields.map(({ path }) => toIndexedPath(path)),
     ...listConditionPaths(index.keyspace, index.where),

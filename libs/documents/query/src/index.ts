@@ -10,6 +10,7 @@ export {
   toConditionError,
 } from './bind/field-condition.ts';
 export { toWrittenPath } from './bind/format-expression.ts';
+export { affectsBinding, toKeyspaceSchema } from './bind/keyspace-schema.ts';
 export {
   type KeyspaceSchema,
   NO_SCHEMA,
@@ -76,6 +77,7 @@ export {
 export { explainPlan, type PlanStep } from './plan/explain.ts';
 export { GLOBAL_ROWS_MAX, type GlobalIndex } from './plan/global-path.ts';
 export { compileIndexCondition } from './plan/index-condition.ts';
+export { compileIndexDefinition } from './plan/index-definition.ts';
 export {
   type CreateIndexStatement,
   type IndexStatement,

@@ -45,7 +45,7 @@ import {
   readIndexStates,
   readIndexVerification,
 } from '@holdfast/wire';
-import { type KeyspaceSchema, NO_SCHEMA } from '@holdfast/query';
+import { type KeyspaceSchema, NO_SCHEMA, toKeyspaceSchema } from '@holdfast/query';
 import { createDefinition } from '@holdfast/schema';
 import { dropPages } from '../keyspaces/drop-pages.ts';
 import { estimateInRanges } from '../keyspaces/sizes.ts';
@@ -73,7 +73,6 @@ import {
   type VerifiedIndex,
 } from './index-info.ts';
 import { readRecordedSchema } from '../schemas/schema-cache.ts';
-import { toKeyspaceSchema } from '../schemas/keyspace-schema.ts';
 import type { KeyspaceInfo } from '../keyspaces/keyspaces.ts';
 
 const NAME_RULE = `an index name has at most ${INDEX_NAME_BYTES_MAX} letters, digits, "_" and "-", a letter or digit first`;

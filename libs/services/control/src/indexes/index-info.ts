@@ -1,19 +1,9 @@
 import type { IndexRecord } from '@holdfast/catalog';
-import {
-  checkFields,
-  DefinitionError,
-  formatPath,
-  type IndexFields,
-  type JsonPath,
-  parseIndexField,
-  PathError,
-  type DefinitionJson,
-  encodeDefinition,
-} from '@holdfast/index';
-import { COLUMNS, ALL_ELEMENTS } from '@holdfast/expression';
+import { DefinitionError, formatPath, type JsonPath, parseIndexField, PathError } from '@holdfast/index';
+import { COLUMNS } from '@holdfast/expression';
 import type { CallOptions } from '@holdfast/transport';
 import { HoldfastError, type IndexProgress } from '@holdfast/wire';
-import { type KeyspaceSchema, compileIndexCondition, toFieldTypes } from '@holdfast/query';
+import { compileIndexDefinition, type KeyspaceSchema } from '@holdfast/query';
 import type { CreateIndexBody, Index, VerifiedIndex as VerifiedIndexShape } from '@holdfast/transport/api';
 
 /**
@@ -60,42 +50,15 @@ export function recordDefinition(
   );
   try {
     for (const text of texts) checkMeaning(parseIndexField(text.slice(1)).path, keyspace);
-    return { fields: texts, where, compiled: compileDefinition({ fields: texts, where }, keyspace, schema) };
+    return {
+      fields: texts,
+      where,
+      compiled: compileIndexDefinition({ fields: texts, where }, keyspace, schema),
+    };
   } catch (error) {
     if (!(error instanceof PathError || error instanceof DefinitionError)) throw error;
     throw new HoldfastError('HF_INDEX_INVALID', { detail: error.message });
   }
-}
-
-/** @throws PathError, DefinitionError */
-function compileDefinition(
-  written: Omit<RecordedDefinition, 'compiled'>,
-  keyspace: string,
-  schema: KeyspaceSchema,
-): DefinitionJson {
-  const named = written.fields.map(documentField);
-  checkFields(named);
-  const condition =
-    written.where === undefined
-      ? undefined
-      : compileIndexCondition(
-          written.where,
-          keyspace,
-          toFieldTypes(() => schema),
-        );
-  const paths = named.map(({ path, steps = [] }) => [...path, ...steps]);
-  const forbidden = [...paths, ...(condition?.fields.map(({ steps }) => steps) ?? [])].find(
-    (steps) => !schema.allows(steps),
-  );
-  if (forbidden !== undefined)
-    throw new DefinitionError(`the schema of ${keyspace} allows no field ${formatPath(forbidden)}`);
-  const fields = named.map((field, i): IndexFields[number] => {
-    // An index has the elements of an array too.
-    const isTime =
-      schema.isTime(paths[i]) || (field.steps === undefined && schema.isTime([...paths[i], ALL_ELEMENTS]));
-    return isTime && field.functions === undefined ? { ...field, collation: 'time' } : field;
-  });
-  return encodeDefinition({ fields, where: condition?.where });
 }
 
 /** Whether two definitions differ at most in their spelling. */
@@ -109,25 +72,11 @@ export function isSameDefinition(
 /** Whether the text of a definition would mean something else with this schema, or be invalid. */
 export function isRetypedIndex(recorded: RecordedDefinition, schema: KeyspaceSchema): boolean {
   try {
-    return !isSameDefinition(recorded, { compiled: compileDefinition(recorded, '', schema) });
+    return !isSameDefinition(recorded, { compiled: compileIndexDefinition(recorded, '', schema) });
   } catch (error) {
     if (error instanceof DefinitionError) return true;
     throw error;
   }
-}
-
-/** As in statements, `_value` is the document itself. */
-function isFromValue(path: JsonPath): boolean {
-  return path[0] === '_value';
-}
-
-function documentField(recorded: string): IndexFields[number] {
-  const { path, ...computed } = parseIndexField(recorded.slice(1));
-  return {
-    path: isFromValue(path) ? path.slice(1) : path,
-    ...computed,
-    descending: recorded.startsWith('-'),
-  };
 }
 
 /** Rejects a path that is no field in statements: its index would serve no query, and enforce nothing. @throws DefinitionError */
@@ -135,7 +84,7 @@ function checkMeaning(path: JsonPath, keyspace: string): void {
   const [first, second] = path;
   const lowered = String(first).toLowerCase();
   const member = `a member of that name is ${formatPath(['_value', ...path])}`;
-  if (isFromValue(path)) {
+  if (first === '_value') {
     if (typeof second !== 'string')
       throw new DefinitionError(`_value is the whole document, and an index needs its members; ${member}`);
   } else if (first !== lowered && (lowered === '_value' || COLUMNS.some((column) => column === lowered))) {

@@ -36,7 +36,7 @@ import {
   keyspaceNotFound,
   OpKind,
 } from '@holdfast/wire';
-import { type FieldTypes, toFieldTypes } from '@holdfast/query';
+import { affectsBinding, type FieldTypes, toFieldTypes, toKeyspaceSchema } from '@holdfast/query';
 import {
   checkNotRestoring,
   ClusterRecords,
@@ -57,7 +57,6 @@ import type {
 } from './schemas.ts';
 import type { KeyspaceInfo } from '../keyspaces/keyspaces.ts';
 import { type SchemaCache, awaitSchemaLeases } from './schema-cache.ts';
-import { affectsBinding, toKeyspaceSchema } from './keyspace-schema.ts';
 import { isRetypedIndex } from '../indexes/index-info.ts';
 
 type Stored = StoredRecord<SchemaRecord>;

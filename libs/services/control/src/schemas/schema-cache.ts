@@ -24,9 +24,10 @@ import {
   type SchemaCatalog,
   type SchemaRequest,
   encodeQueryRequest,
+  affectsBinding,
+  toKeyspaceSchema,
 } from '@holdfast/query';
 import { ClusterRecords } from '../cluster-records.ts';
-import { affectsBinding, toKeyspaceSchema } from './keyspace-schema.ts';
 
 /** A schema serves the requests that begin within this many milliseconds of the beginning of its read. */
 const LEASE_MS = 1000;

@@ -1,7 +1,7 @@
 import { LruMap } from '@holdfast/io';
 import { Schema, type SchemaDefinition } from '@holdfast/schema';
 import { COLUMNS, type Step } from '@holdfast/expression';
-import { type KeyspaceSchema, NO_SCHEMA } from '@holdfast/query';
+import { type KeyspaceSchema, NO_SCHEMA } from './schema-catalog.ts';
 
 /** Answers that are kept for one schema, and the longest question, in characters. */
 const CACHED_ANSWERS = 1024;

@@ -1,0 +1,58 @@
+import { ALL_ELEMENTS } from '@holdfast/expression';
+import {
+  checkFields,
+  DefinitionError,
+  type DefinitionJson,
+  encodeDefinition,
+  formatPath,
+  type IndexFields,
+  parseIndexField,
+} from '@holdfast/index';
+import { type KeyspaceSchema, toFieldTypes } from '../bind/schema-catalog.ts';
+import { compileIndexCondition } from './index-condition.ts';
+
+/**
+ * The meaning of an index under a schema, which decides whether its fields are times. Equal meanings have equal JSON texts.
+ *
+ * @param written each field begins with `+` if it is ascending, and otherwise with `-`
+ * @throws PathError, DefinitionError
+ */
+export function compileIndexDefinition(
+  written: { readonly fields: readonly string[]; readonly where?: string | undefined },
+  keyspace: string,
+  schema: KeyspaceSchema,
+): DefinitionJson {
+  const named = written.fields.map(toDocumentField);
+  checkFields(named);
+  const condition =
+    written.where === undefined
+      ? undefined
+      : compileIndexCondition(
+          written.where,
+          keyspace,
+          toFieldTypes(() => schema),
+        );
+  const paths = named.map(({ path, steps = [] }) => [...path, ...steps]);
+  const forbidden = [...paths, ...(condition?.fields.map(({ steps }) => steps) ?? [])].find(
+    (steps) => !schema.allows(steps),
+  );
+  if (forbidden !== undefined)
+    throw new DefinitionError(`the schema of ${keyspace} allows no field ${formatPath(forbidden)}`);
+  const fields = named.map((field, i): IndexFields[number] => {
+    // An index has the elements of an array too.
+    const isTime =
+      schema.isTime(paths[i]) || (field.steps === undefined && schema.isTime([...paths[i], ALL_ELEMENTS]));
+    return isTime && field.functions === undefined ? { ...field, collation: 'time' } : field;
+  });
+  return encodeDefinition({ fields, where: condition?.where });
+}
+
+/** As in statements, `_value` is the document itself. */
+function toDocumentField(written: string): IndexFields[number] {
+  const { path, ...computed } = parseIndexField(written.slice(1));
+  return {
+    path: path[0] === '_value' ? path.slice(1) : path,
+    ...computed,
+    descending: written.startsWith('-'),
+  };
+}

@@ -132,6 +132,16 @@ it.each([
   ).rejects.toThrow(message);
 });
 
+it.each(['applied', 'pending', 'partial'])('migrate resolve collects a repeated --%s', async (name) => {
+  const { commands } = await createProgram(silent, 'migrate');
+  const [resolve] = commands.flatMap((group) => group.commands).filter((one) => one.name() === 'resolve');
+  resolve.parseOptions([`--${name}`, '1-3', `--${name}`, '0007']);
+  expect(resolve.opts()[name]).toEqual([
+    [1, 3],
+    [7, 7],
+  ]);
+});
+
 it('does not take an empty prefix of a grant for the whole keyspace', async () => {
   const program = await createProgram(silent, 'api-key');
   await expect(

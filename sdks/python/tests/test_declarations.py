@@ -1,5 +1,6 @@
 """From pydantic models to migrations, and from a schema back to models."""
 
+import json
 import os
 import pty
 import secrets
@@ -83,24 +84,54 @@ def test_has_the_schema_of_the_codec_and_backfills_defaults_in_its_form(db: Clie
             "address": {"city": "Bern", "country": "CH"},
             "fee": 9.9,
             "due": "2026-01-02T00:00:00.000000Z",
+            "tags": [],
         }
     ]
 
 
-def test_a_generated_default_is_a_gap_and_a_serializer_decides_the_type(db: Client, name: str) -> None:
+def test_another_default_does_not_change_the_existing_rows(db: Client, name: str) -> None:
+    class Options(BaseModel):
+        labels: set[str] = set("abcdefgh")
+
+    class Old(BaseModel):
+        limit: int | None = None
+        tags: list[str] = Field(default_factory=list)
+        options: Options = Field(default_factory=Options)
+
+    class New(Old):
+        limit: int | None = 10
+        tags: list[str] = ["news"]
+
+    records = f"{name}_records"
+    files: dict[str, str] = {}
+    for model in (Old, New):
+        generated = db.migrations.compare({name: {"model": model}}, files, keyspace=records).files
+        files.update(generated)
+        db.migrate(files, keyspace=records, on_request=True)
+        if model is Old:
+            db.keyspace(name).set("a", {})
+    assert [row.value for row in db.keyspace(name, New).scan()] == [New(limit=None, tags=[])]
+    assert json.loads(files[f"0001_{name}.json"])["properties"]["options"]["default"] == {
+        "labels": list("abcdefgh")
+    }
+
+
+def test_an_unknown_default_is_a_gap_and_a_serializer_decides_the_type(db: Client, name: str) -> None:
     class Paid(Order):
         token: str = Field(default_factory=secrets.token_hex)
         paid: Annotated[AwareDatetime, PlainSerializer(lambda at: int(at.timestamp()))] = NEW_YEAR
-        fee: Annotated[Decimal, PlainSerializer(str, return_type=str)] = Decimal(1)
+        fee: Annotated[Decimal, PlainSerializer(str, return_type=str)] | None = None
 
     records = f"{name}_records"
     files = dict(db.migrations.compare({name: {"model": Order}}, {}, keyspace=records).files)
     db.migrate(files, keyspace=records)
     generated = db.migrations.compare({name: {"model": Paid}}, files, keyspace=records).files
     lines = generated[f"0002_change_{name}.sql"].splitlines()[1:]
-    assert [line.split(":")[1] for line in lines] == [f"todo Give {name}.token a value"]
+    assert [line.split(":")[1] for line in lines] == [
+        f"todo Give {name}.{field} a value" for field in ("token", "paid")
+    ]
     db.schemas.set(name, Paid)
-    db.keyspace(name, Paid).set("a", Paid(total=Decimal(1)))
+    db.keyspace(name, Paid).set("a", Paid(total=Decimal(1), fee=Decimal(1)))
 
 
 @pytest.mark.parametrize("declared", [Order, {"model": dict}, {"model": None}, {"modle": {}}])

@@ -188,7 +188,7 @@ async function evolve(seed: number): Promise<void> {
     const replaced = new Set<string>();
     for (const { name: file, text } of generated.files) {
       files[file] = text.replaceAll(/^-- holdfast:todo .*/gm, (gap) => {
-        if (gap.includes('the index is missing')) return '';
+        if (gap.endsWith('Delete this comment to accept that.')) return '';
         const field = findField(gap.split(':')[1], name);
         replaced.add(field);
         const value = JSON.parse(JSON.stringify(createValue(next[field], ([first]) => first))) as unknown;

@@ -190,6 +190,11 @@ def to_json_schema(model: Any) -> Any:
         except HoldfastError:
             return base.encode_default(self, default)
 
+    def default_schema(self: Any, schema: Any) -> Any:
+        factory = schema.get("default_factory")
+        is_constant = factory is not None and not is_generating(factory)
+        return base.default_schema(self, schema | {"default": factory()} if is_constant else schema)
+
     def generate_inner(self: Any, schema: Any) -> Any:
         before = len(serialized)
         try:
@@ -202,24 +207,26 @@ def to_json_schema(model: Any) -> Any:
             # The result of the serializer is stored, or the number or the time whose text it is.
             serialized.append(schema)
             own = self.generate_inner(serializer["return_schema"]) if "return_schema" in serializer else {}
-            result.pop("default", None)
-            return own if own in ({}, result) else {"anyOf": [result, own]}
-        if len(serialized) > before:
+            kept = {"default": None} if result.pop("default", ...) is None else {}
+            return (own if own in ({}, result) else {"anyOf": [result, own]}) | kept
+        if len(serialized) > before and result.get("default") is not None:
             # The stored form of such a default is unknown.
-            result.pop("default", None)
+            del result["default"]
         return result
 
     def field_is_required(self: Any, field: Any, total: bool) -> bool:
-        # Each read of a row without the field would generate another value, and each write stores one.
-        is_generated = is_generating(field["schema"].get("default_factory"))
+        # If the schema lacks the default, no migration could tell what a row without the field is read as.
+        own, omitted = field["schema"], getattr(sys.modules["pydantic_core"], "MISSING", ...)
+        has_default = "default_factory" in own or own.get("default", omitted) is not omitted
+        is_unknown = has_default and "default" not in self.generate_inner(field)
         is_stored = not field.get("serialization_exclude") and not field.get("serialization_exclude_if")
-        return (is_generated and is_stored) or bool(base.field_is_required(self, field, total))
+        return (is_unknown and is_stored) or bool(base.field_is_required(self, field, total))
 
     def enum_schema(self: Any, schema: Any) -> Any:
         return {"type": "integer"} if issubclass(schema["cls"], Flag) else base.enum_schema(self, schema)
 
     serialized: list[Any] = []
-    methods = (decimal_schema, encode_default, enum_schema, generate_inner, field_is_required)
+    methods = (decimal_schema, default_schema, encode_default, enum_schema, generate_inner, field_is_required)
     # The mode overrides the one that a model chooses for its API.
     members = {"mode": "validation"} | {method.__name__: method for method in methods}
     generator = type("Generator", (base,), members)

@@ -105,7 +105,9 @@ def _restore(written: Any, original: Any) -> Any:
     if isinstance(written, dict) and isinstance(original, Mapping) and len(written) == len(original):
         return dict(zip(written, map(_restore, written.values(), original.values()), strict=True))
     if isinstance(written, list) and isinstance(original, Collection) and len(written) == len(original):
-        return list(map(_restore, written, original))
+        # The order of a set differs between processes, and so would the default in a schema.
+        elements = list(map(_restore, written, original))
+        return sorted(elements, key=str) if isinstance(original, set | frozenset) else elements
     if isinstance(original, Decimal | datetime) and isinstance(written, str):
         with suppress(ValueError, ArithmeticError):
             if isinstance(original, Decimal):

@@ -1,5 +1,5 @@
 import type { Answers } from './answers.ts';
-import { createIndexDescriber } from './index-types.ts';
+import { createIndexDescriber } from './field-types.ts';
 import type { KeyspaceState } from './keyspace-state.ts';
 import { formatGap } from './row-changes.ts';
 import { formatName, listIndexPaths } from './sql-text.ts';

@@ -281,6 +281,104 @@ describe('conversions', () => {
   });
 });
 
+describe('defaults', () => {
+  const NULLABLE = { anyOf: [INTEGER, { type: 'null' }] };
+  const optional = (a: object): object => object({ a }, []);
+
+  it('leaves a gap for an object whose default would hide the gap of its field', () => {
+    const old = object({ city: TEXT, addr: object({ zip: TEXT }) }, ['city']);
+    const next = object({ addr: { ...object({ zip: TEXT, city: TEXT }), default: { zip: '', city: '' } } });
+    expect(evolve(old, next, { drop: ['users.city'] })[0].slice(1)).toEqual([
+      expect.stringContaining('Give users.addr.city a value'),
+      expect.stringContaining('Give users.addr a value'),
+    ]);
+  });
+
+  it('stores the old one of an optional field, so that no row changes its value', () => {
+    const [old, next] = [null, 10].map((value) => optional({ ...NULLABLE, default: value }));
+    expect(evolve(old, next)).toEqual([
+      [setSchema(2), 'UPDATE users SET a = NULL WHERE a IS MISSING;'],
+      [ON_REQUEST, setSchema(3)],
+    ]);
+  });
+
+  it('stores the old one before a conversion, and before the moves within it', () => {
+    expect(evolve(optional({ ...NULLABLE, default: null }), optional({ ...INTEGER, default: 3 }))[0]).toEqual(
+      [setSchema(2), 'UPDATE users SET a = NULL WHERE a IS MISSING;', GAP],
+    );
+    const [old, next] = ['x', 'y'].map((name) =>
+      optional({ ...object({ [name]: TEXT }), default: { [name]: '' } }),
+    );
+    expect(evolve(old, next, { rename: { 'users.a.x': 'y' } })[0].slice(2)).toEqual([
+      "UPDATE users SET a = {'x': ''} WHERE a IS MISSING;",
+      'UPDATE users SET a.y = a.x REMOVE a.x WHERE a.x IS NOT MISSING;',
+    ]);
+  });
+
+  it('stores the old one of a field that becomes required', () => {
+    const [old, next] = [optional({ default: 1 }), object({ a: { default: 2 } })];
+    expect(evolve(old, next)[0][1]).toBe('UPDATE users SET a = 1 WHERE a IS MISSING;');
+  });
+
+  it('stores the first one of an optional field', () => {
+    expect(evolve(optional(INTEGER), optional({ ...INTEGER, default: 1 }))[0]).toEqual([
+      setSchema(2),
+      'UPDATE users SET a = 1 WHERE a IS MISSING;',
+    ]);
+  });
+
+  it('leaves a gap for a changed one within an array', () => {
+    const [old, next] = [1, 2].map((n) => object({ x: { type: 'array', items: optional({ default: n }) } }));
+    expect(evolve(old, next)[0]).toEqual([setSchema(2), GAP]);
+  });
+});
+
+describe('times', () => {
+  const TIME = { ...TEXT, format: 'date-time' };
+  const toText = (field: string): unknown => expect.stringContaining(`compare ${field} as text from here on`);
+  const toTime = (field: string): unknown => expect.stringContaining(`compare ${field} as text until here`);
+
+  it.each<[string, (at: object) => object]>([
+    ['users.x', (at) => at],
+    ['users.x[*].at', (at) => ({ type: 'array', items: object({ at }) })],
+    ['users.x[*]', (at) => ({ type: 'object', additionalProperties: at })],
+    ['users.x[1]', (at) => ({ type: 'array', prefixItems: [TEXT, at] })],
+    ['users.x.at', (at) => ({ oneOf: [object({ at: TIME, a: TEXT }), object({ at, b: TEXT })] })],
+  ])('leaves a gap if %s changes between a time and text', (field, create) => {
+    const [text, time] = [TEXT, TIME].map((at) => object({ x: create(at) }));
+    expect(evolve(time, text)[0].slice(0, 2)).toEqual([toText(field), setSchema(2)]);
+    expect(evolve(text, time)[1].slice(-2)).toEqual([toTime(field), setSchema(3)]);
+  });
+
+  it('leaves a gap for a new alternative without the field, and for a first or dropped schema', () => {
+    const one = object({ at: TIME });
+    expect(evolve(one, { anyOf: [one, object({ b: TEXT })] })).toEqual([[toText('users.at'), setSchema(2)]]);
+    expect(listLines(change(withSchema(one), EMPTY_KEYSPACE, { drop: ['schema:users'] }))).toEqual([
+      [toText('users.at'), 'ALTER KEYSPACE users DROP SCHEMA;'],
+    ]);
+    expect(listLines(change(EMPTY_KEYSPACE, withSchema(one)))).toEqual([
+      [ON_REQUEST, GAP, toTime('users.at'), setSchema(2)],
+    ]);
+  });
+
+  it('names the inner levels of a recursive model, which have no types between the migrations', () => {
+    const fields = { at: TIME, children: { type: 'array', items: { $ref: '#' } } };
+    const [first, second] = evolve(object(fields), object({ ...fields, a: { default: 1 } }));
+    expect(first).toContainEqual(toText('users.children[*].at'));
+    expect(second).toContainEqual(toTime('users.children[*].at'));
+  });
+
+  it('leaves none for a time that is added, dropped, renamed or kept', () => {
+    const [none, a, b] = [{}, { a: TIME }, { b: TIME }].map((fields) => object({ at: TIME, ...fields }, []));
+    const lines = [
+      evolve(none, a),
+      evolve(a, none, { drop: ['users.a'] }),
+      evolve(a, b, { rename: { 'users.a': 'b' } }),
+    ];
+    expect(lines.flat(2)).not.toContainEqual(GAP);
+  });
+});
+
 describe('several keyspaces', () => {
   /** The kind of each line, if both keyspaces lose `old`, and get a field without a default and a unique index. */
   function listSteps(options: GenerateOptions, added = {}): string[][] {
@@ -345,14 +443,14 @@ describe('indexes', () => {
     const { indexes } = withIndexes({ name: 'i', fields: ['at'] });
     expect(listLines(change(text, { ...time, indexes }))).toEqual([
       [setSchema(2), GAP],
-      [ON_REQUEST, GAP, setSchema(3), 'CREATE INDEX i ON users (at);'],
+      [ON_REQUEST, GAP, GAP, setSchema(3), 'CREATE INDEX i ON users (at);'],
     ]);
     expect(listLines(change({ ...time, indexes }, { ...text, indexes }))).toEqual([
-      [GAP, 'DROP INDEX IF EXISTS i ON users;', setSchema(2)],
+      [GAP, 'DROP INDEX IF EXISTS i ON users;', GAP, setSchema(2)],
       [ON_REQUEST, 'CREATE INDEX i ON users (at);'],
     ]);
     expect(listLines(change({ ...time, indexes }, text, { drop: ['index:users.i'] }))).toEqual([
-      ['DROP INDEX IF EXISTS i ON users;', setSchema(2)],
+      ['DROP INDEX IF EXISTS i ON users;', GAP, setSchema(2)],
     ]);
   });
 
@@ -381,10 +479,10 @@ describe('indexes', () => {
     const [drop, build] = ['DROP INDEX IF EXISTS i ON users;', 'CREATE INDEX i ON users (x[*].at);'];
     expect(listLines(change(plain, typed))).toEqual([
       [GAP, drop],
-      [ON_REQUEST, GAP, setSchema(3), build],
+      [ON_REQUEST, GAP, GAP, setSchema(3), build],
     ]);
     expect(listLines(change(typed, plain, { drop: ['schema:users'] }))).toEqual([
-      [GAP, drop, 'ALTER KEYSPACE users DROP SCHEMA;'],
+      [GAP, drop, GAP, 'ALTER KEYSPACE users DROP SCHEMA;'],
       [ON_REQUEST, build],
     ]);
   });

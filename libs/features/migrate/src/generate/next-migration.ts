@@ -1,6 +1,7 @@
 import { parseVerbatimJson } from '@holdfast/json';
 import { badRequest } from '@holdfast/wire';
 import { Answers, type Decisions, type Question } from './answers.ts';
+import { listUntypedTimes } from './field-types.ts';
 import { listIndexChanges, type SchemaEffects } from './index-changes.ts';
 import {
   DEFAULT_SETTINGS,
@@ -16,6 +17,8 @@ import { formatName, formatSubject, formatValue, listIndexPaths } from './sql-te
 
 /** A lower value of these settings can refuse writes. Their value 0 means no limit. */
 const LIMITS: readonly SettingName[] = ['key_bytes_max', 'value_bytes_max', 'quota_bytes'];
+/** The most fields that one gap names. */
+const LISTED_MAX = 20;
 const SECOND_HEADING = `-- holdfast:on-request
 -- Apply this migration when no instance of the previous version of the application runs any more.`;
 
@@ -280,10 +283,20 @@ class Draft {
   ): SchemaChange {
     const [shapes, first, second] = [this.#shapes, this.#first, this.#second];
     const nothing: SchemaChange = { schemas: [], moved: [], lost: [] };
+    /** The gap for the times that a version would compare as text, and so get other answers without an error. */
+    const warn = (model: string | undefined, running: string | undefined): readonly string[] => {
+      const isNext = model === next;
+      const fields =
+        isNext && this.answers.hasRenames ? [] : listUntypedTimes(keyspace, [model, running], shapes);
+      const listed =
+        fields.slice(0, LISTED_MAX).join(', ') + (fields.length > LISTED_MAX ? ' and others' : '');
+      const task = `Statements compare ${listed} as text ${isNext ? 'until here' : 'from here on'}, unless they have a cast to timestamptz. Delete this comment to accept that.`;
+      return fields.length === 0 ? [] : [formatGap(task)];
+    };
     if (next === undefined) {
       if (old === undefined) return nothing;
       this.answers.ask(`schema:${formatName(keyspace)}`);
-      first.expansions.push(`ALTER KEYSPACE ${formatName(keyspace)} DROP SCHEMA;`);
+      first.expansions.push(...warn(old, next), `ALTER KEYSPACE ${formatName(keyspace)} DROP SCHEMA;`);
       return { ...nothing, schemas: [old, undefined] };
     }
     const final = { keyspace, schema: parseVerbatimJson(next) };
@@ -295,7 +308,7 @@ class Draft {
     if (old === undefined) {
       const task = `Convert the rows of ${formatName(keyspace)} that its first schema does not accept, if there can be any.`;
       second.conversions.push(formatGap(task));
-      second.checks.push(final);
+      second.checks.push(...warn(next, old), final);
       return { ...nothing, schemas: [undefined, undefined, next] };
     }
     const [a, b] = [shapes.parse(old), shapes.parse(next)];
@@ -314,7 +327,7 @@ class Draft {
       phase.values.push(...values);
     }
     if (isWider) {
-      first.expansions.push(final);
+      first.expansions.push(...warn(old, next), final);
       return { ...nothing, schemas: [old, next] };
     }
 
@@ -331,13 +344,15 @@ class Draft {
       allowRemoved(shapes.widen(withNewNames, b)),
     );
     const [expanded, complete] = [between, allowRemoved(b)].map((shape) => shapes.format(shape));
-    first.expansions.push({ keyspace, schema: expanded });
+    const running = JSON.stringify(expanded);
+    first.expansions.push(...warn(old, running), { keyspace, schema: expanded });
     first.moves.push(...moves);
+    second.checks.push(...warn(next, running));
     if (removals.length > 0 && conversions.length + values.length > 0)
       second.checks.push({ keyspace, schema: complete, suffix: '.complete' });
     (removals.length === 0 ? second.checks : second.removals).push(...removals, final);
     const moved = renamed.flatMap(({ from, to }) => [from, to]);
-    const schemas = [old, JSON.stringify(expanded), removals.length === 0 ? next : JSON.stringify(complete)];
+    const schemas = [old, running, removals.length === 0 ? next : JSON.stringify(complete)];
     return { schemas, moved, lost: shapes.listLostFields(withNewNames, b) };
   }
 }

@@ -15,7 +15,7 @@ interface Rename {
 
 /** The statements that bring rows from one schema to another. */
 export interface RowChanges {
-  /** They rename fields, while the application is stopped. */
+  /** They store the defaults that the old model reads, and rename fields. They are not repeated. */
   readonly moves: string[];
   /** The gaps for values of another type. */
   readonly conversions: string[];
@@ -71,7 +71,7 @@ export function listRowChanges(
     if (!shapes.includes(nextRest, oldRest))
       changes.conversions.push(
         formatGap(
-          `Convert the values of ${subject(path)} that the new model does not accept or would read only in part, if there can be any.`,
+          `Convert the values of ${subject(path)} that the new model does not accept or would read differently, if there can be any.`,
         ),
       );
   }
@@ -100,14 +100,22 @@ export function listRowChanges(
     for (const [name, shape] of after) {
       const [path, source] = [[...parent, name], sources.get(name) ?? name];
       const old = findMember(a, source);
+      const fill = (value: string): string =>
+        `UPDATE ${table} SET ${field(path)} = ${value} WHERE ${field(path)} IS MISSING${within};`;
+      // As in PostgreSQL, another default does not change the value of an existing row.
+      const hasOtherDefault = shapes.changesDefault(a, source, shape);
+      const oldDefault = hasOtherDefault ? old?.['default'] : undefined;
+      if (oldDefault !== undefined) changes.moves.push(fill(formatValue(oldDefault)));
+      const gaps = changes.values.length;
       if (old !== undefined) compare(old, shape, path, [...oldParent, source]);
       const becomesRequired = isRequired.has(name) && !wasRequired.has(source);
       // A query does not know the defaults of a model, so it would overlook the rows without an optional field.
-      const needsDefault = becomesRequired || (added.has(name) && shape['default'] !== null);
-      const fill = (value: string): string =>
-        `UPDATE ${table} SET ${field(path)} = ${value} WHERE ${field(path)} IS MISSING${within};`;
-      if (needsDefault && 'default' in shape) changes.defaults.push(fill(formatValue(shape['default'])));
-      else if (becomesRequired) changes.values.push(formatGap(`Give ${subject(path)} a value: ${fill('…')}`));
+      const isFirstDefault = added.has(name) || (hasOtherDefault && oldDefault === undefined);
+      if (!becomesRequired && !(isFirstDefault && (shape['default'] ?? null) !== null)) continue;
+      // The default of an object would give a value to its fields too, and so hide the rows that their gaps have missed.
+      if ('default' in shape && changes.values.length === gaps)
+        changes.defaults.push(fill(formatValue(shape['default'])));
+      else changes.values.push(formatGap(`Give ${subject(path)} a value: ${fill('…')}`));
     }
   }
 

@@ -15,6 +15,9 @@ const WITH_NAMED_SCHEMAS = ['properties', 'patternProperties'];
 const OMITTED = ['$schema', '$id', '$anchor', '$defs', 'definitions'];
 const NOTHING: Shape = { anyOf: [] };
 
+/** The name that stands for the members of a record where a path needs one. */
+export const ANY_MEMBER = '*';
+
 /**
  * A JSON Schema without references, `const`, `oneOf`, boolean schemas, and annotations other than `default`. It allows at least what
  * the schema allows.
@@ -58,7 +61,7 @@ export class Shapes {
     return shape;
   }
 
-  /** Whether two schemas have the same rules. Their annotations can differ. */
+  /** Whether two schemas have the same rules. Their annotations can differ, except for the defaults of optional fields. */
   isSame(a: string | undefined, b: string | undefined): boolean {
     if (a === b || a === undefined || b === undefined) return a === b;
     if (JSON.stringify(parseVerbatimJson(a)) === JSON.stringify(parseVerbatimJson(b))) return true;
@@ -68,7 +71,7 @@ export class Shapes {
 
   /**
    * Whether `wide` has every field of `narrow`, and accepts all that a model with that schema writes. Such a model writes no member
-   * that its schema does not mention.
+   * that its schema does not mention. A field that `narrow` can omit must have the same default in both.
    *
    * @param isWhole both are whole documents, so their recursive parts are decided by this very comparison
    */
@@ -112,6 +115,38 @@ export class Shapes {
       ),
       ...enter(null, ({ items, additionalProperties }) => items ?? additionalProperties),
     ];
+  }
+
+  /** Whether a value without this optional field of `old` is read differently if the field has the rule `next`. */
+  changesDefault(old: Shape, name: string, next: Shape): boolean {
+    const { properties = {}, required = [] } = old;
+    const isOptional = Object.hasOwn(properties, name) && !required.includes(name);
+    if (!isOptional) return false;
+    const [a, b] = [properties[name], next].map((shape) => this.#toText({ value: shape['default'] }));
+    return a !== b;
+  }
+
+  /** The paths at which a schema has the format of a time. Of a recursive model, they reach the first inner level. */
+  listTimes(schema: string): readonly FieldPath[] {
+    const root = parseVerbatimJson(schema);
+    const found = new Map<string, FieldPath>();
+    /** @param open the targets of the enclosing references, of which one may be repeated */
+    const visit = (part: unknown, path: FieldPath, open: readonly unknown[]): void => {
+      this.#charge(open.length > DEPTH_MAX ? STEPS_MAX : 1);
+      if (!isMembers(part) || open.length > new Set(open).size + 1) return;
+      const { $ref, format, items, additionalProperties } = part;
+      const list = (keyword: string): [string, unknown][] => Object.entries(part[keyword] ?? {});
+      if (format === 'date' || format === 'date-time') found.set(JSON.stringify(path), path);
+      const target = typeof $ref === 'string' ? resolve(root, $ref) : undefined;
+      if (target !== undefined) visit(target, path, [...open, target]);
+      for (const [, one] of ['allOf', 'anyOf', 'oneOf'].flatMap(list)) visit(one, path, open);
+      for (const [name, one] of list('properties')) visit(one, [...path, name], open);
+      for (const [i, one] of list('prefixItems')) visit(one, [...path, Number(i)], open);
+      if (items !== undefined) visit(items, [...path, null], open);
+      if (additionalProperties !== undefined) visit(additionalProperties, [...path, ANY_MEMBER], open);
+    };
+    if (schema.includes('"date')) visit(root, [], [root]);
+    return [...found.values()];
   }
 
   /** Whether the schema has the object at this path again at an inner level, as a tree has its nodes. */
@@ -197,8 +232,10 @@ export class Shapes {
           return Array.isArray(some) && some.every((value) => known.has(this.#toText(value)));
         }
         case 'properties':
-          return Object.entries(wide.properties ?? {}).every(([member, shape]) =>
-            includes(shape, findMember(narrow, member) ?? NOTHING),
+          return Object.entries(wide.properties ?? {}).every(
+            ([member, shape]) =>
+              includes(shape, findMember(narrow, member) ?? NOTHING) &&
+              !this.changesDefault(narrow, member, shape),
           );
         case 'items':
           return isEqual('prefixItems') && includes(wide.items, narrow.items);

@@ -100,7 +100,7 @@ def test_another_default_does_not_change_the_existing_rows(db: Client, name: str
 
     class New(Old):
         limit: int | None = 10
-        tags: list[str] = ["news"]
+        tags: list[str] = Field(default=["news"])
 
     records = f"{name}_records"
     files: dict[str, str] = {}
@@ -201,7 +201,7 @@ def test_schema_types_prints_models_that_keep_the_documents(db: Client, name: st
     (tmp_path / "printed.py").write_bytes(subprocess.check_output(command, env=connection()))
 
     order: dict[str, Any] = {"address": None, "fee": 9.9, "due": "2026-01-02T00:00:00.000000Z"}
-    order["total"] = Decimal("12345678901234567.89")
+    order |= {"total": Decimal("12345678901234567.89"), "tags": []}
     document = {"order": order, "children": [{"order": order, "children": [], "from": "a"}]}
     db.keyspace(name).set("a", document)
     copy = (

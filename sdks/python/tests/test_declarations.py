@@ -1,6 +1,7 @@
 """From pydantic models to migrations, and from a schema back to models."""
 
 import json
+import math
 import os
 import pty
 import secrets
@@ -10,11 +11,20 @@ import sys
 from collections.abc import Iterator
 from datetime import UTC, datetime
 from decimal import Decimal
+from enum import Enum
 from pathlib import Path
 from typing import Annotated, Any, Literal
 
 import pytest
-from pydantic import AwareDatetime, BaseModel, Field, PlainSerializer, model_serializer
+from pydantic import (
+    AliasChoices,
+    AwareDatetime,
+    BaseModel,
+    Field,
+    PlainSerializer,
+    model_serializer,
+    model_validator,
+)
 from support import PATIENCE_MS, fails
 
 from holdfast_kv import JSON, Client, Declaration
@@ -114,6 +124,34 @@ def test_another_default_does_not_change_the_existing_rows(db: Client, name: str
     assert json.loads(files[f"0001_{name}.json"])["properties"]["options"]["default"] == {
         "labels": list("abcdefgh")
     }
+
+
+def test_has_only_the_defaults_that_the_model_reads(db: Client, name: str) -> None:
+    letter = Enum("letter", "a b c d e f g h")
+
+    class Derived(BaseModel):
+        slug: str = ""
+        note: str | None = None
+
+        @model_validator(mode="before")
+        @classmethod
+        def derive(cls, data: Any) -> Any:
+            return {"slug": "derived"} | data
+
+    class Model(BaseModel):
+        derived: Derived
+        quota: int = Field(10, validation_alias=AliasChoices("quota", "limit"))
+        bound: float = math.inf
+        hidden: int = Field(1, exclude=True)
+        letters: set[letter] = set(letter)
+        groups: dict[int, set[str]] = {1: set("abcdefgh")}
+        path: Path = Path("a")
+
+    schema: Any = db.schemas.set(db.keyspaces.create(name).name, Model).schema
+    defaults = {field: rule["default"] for field, rule in schema["properties"].items() if "default" in rule}
+    assert defaults == {"letters": [*range(1, 9)], "groups": {"1": list("abcdefgh")}, "path": "a"}
+    assert schema["required"] == ["derived", "quota", "bound"]
+    assert schema["$defs"]["Derived"]["required"] == ["slug"]
 
 
 def test_an_unknown_default_is_a_gap_and_a_serializer_decides_the_type(db: Client, name: str) -> None:

@@ -57,6 +57,29 @@ it.each<[string, z.ZodType, unknown]>([
   expect(schema.validate(model<unknown>(own).encode({ field: value })).violation).toBeUndefined();
 });
 
+// Zod 4.6.7 puts the default of a nullable field into one alternative, and takes `optional` to mean that its output can lack the field.
+it.each<[string, z.ZodType]>([
+  ['nullish', z.int().default(1).nullish()],
+  ['nullable', z.int().default(1).nullable()],
+  ['optional', z.int().default(1).optional()],
+  ['prefault', z.int().prefault(1)],
+  ['union', z.union([z.string(), z.int().default(1)])],
+  ['preprocess', z.preprocess((value) => value ?? 1, z.int())],
+  ['bigint', z.coerce.bigint().default(1n)],
+])('takes the default from what the model reads for a missing field: %s', async (_, a) => {
+  expect(await toJsonSchema(z.object({ a }))).toMatchObject({
+    properties: { a: { default: 1 } },
+    required: ['a'],
+  });
+});
+
+it('has no default for a field that only coerces, or is only annotated with one', async () => {
+  const schema = await toJsonSchema(
+    z.object({ a: z.coerce.string(), b: z.int().optional().meta({ default: 1 }) }),
+  );
+  expect(JSON.stringify(schema)).not.toContain('default');
+});
+
 it('omits the defaults that the model could not read back', async () => {
   const { properties } = (await toJsonSchema(
     z.object({

@@ -2,16 +2,14 @@
 
 import json
 import math
-import sys
 from collections.abc import Callable
 from dataclasses import dataclass
 from decimal import Decimal, InvalidOperation
-from enum import Flag
 from functools import partial
 from typing import Any, Generic, Self, TypeVar
 
-from ._errors import HoldfastError, bad_request, stored_value_error
-from ._model_fields import check_model, find_difference, is_generating
+from ._errors import bad_request, stored_value_error
+from ._model_fields import check_model, find_difference
 from ._models import check_instance, dump, load
 
 T = TypeVar("T")
@@ -171,71 +169,6 @@ def encode_model(model: Any, value: Any) -> bytes:
     if difference := find_difference(value, read, "the value"):
         raise ValueError(f"{difference}; check the type of that field, its exclude, and its validators")
     return data
-
-
-def to_json_schema(model: Any) -> Any:
-    """The schema of the documents that `encode_model` makes of a pydantic model."""
-    base: Any = sys.modules["pydantic.json_schema"].GenerateJsonSchema
-
-    def decimal_schema(self: Any, schema: Any) -> Any:
-        # SQL would not find a Decimal that another writer has stored as text.
-        both = base.decimal_schema(self, schema)
-        numbers = [choice for choice in both.get("anyOf", []) if choice.get("type") == "number"]
-        return numbers[0] | {"format": "decimal"} if numbers else both
-
-    def encode_default(self: Any, default: Any) -> Any:
-        # A migration stores the default, so it needs the form in which a write would store it.
-        try:
-            return snapshot(default)
-        except HoldfastError:
-            return base.encode_default(self, default)
-
-    def default_schema(self: Any, schema: Any) -> Any:
-        factory = schema.get("default_factory")
-        is_constant = factory is not None and not is_generating(factory)
-        return base.default_schema(self, schema | {"default": factory()} if is_constant else schema)
-
-    def generate_inner(self: Any, schema: Any) -> Any:
-        before = len(serialized)
-        try:
-            result = base.generate_inner(self, schema)
-        except sys.modules["pydantic_core"].PydanticOmit:
-            # `SkipJsonSchema` hides a part from the readers of an API, but it is still stored.
-            return {"type": "null"} if schema["type"] == "none" else {}
-        serializer = schema.get("serialization") or {}
-        if "function" in serializer and not _is_of_pydantic(serializer["function"]):
-            # The result of the serializer is stored, or the number or the time whose text it is.
-            serialized.append(schema)
-            own = self.generate_inner(serializer["return_schema"]) if "return_schema" in serializer else {}
-            kept = {"default": None} if result.pop("default", ...) is None else {}
-            return (own if own in ({}, result) else {"anyOf": [result, own]}) | kept
-        if len(serialized) > before and result.get("default") is not None:
-            # The stored form of such a default is unknown.
-            del result["default"]
-        return result
-
-    def field_is_required(self: Any, field: Any, total: bool) -> bool:
-        # If the schema lacks the default, no migration could tell what a row without the field is read as.
-        own, omitted = field["schema"], getattr(sys.modules["pydantic_core"], "MISSING", ...)
-        has_default = "default_factory" in own or own.get("default", omitted) is not omitted
-        is_unknown = has_default and "default" not in self.generate_inner(field)
-        is_stored = not field.get("serialization_exclude") and not field.get("serialization_exclude_if")
-        return (is_unknown and is_stored) or bool(base.field_is_required(self, field, total))
-
-    def enum_schema(self: Any, schema: Any) -> Any:
-        return {"type": "integer"} if issubclass(schema["cls"], Flag) else base.enum_schema(self, schema)
-
-    serialized: list[Any] = []
-    methods = (decimal_schema, default_schema, encode_default, enum_schema, generate_inner, field_is_required)
-    # The mode overrides the one that a model chooses for its API.
-    members = {"mode": "validation"} | {method.__name__: method for method in methods}
-    generator = type("Generator", (base,), members)
-    return model.model_json_schema(schema_generator=generator)
-
-
-def _is_of_pydantic(function: Any) -> bool:
-    """The serializers of its own types write what their schemas describe."""
-    return str(getattr(getattr(function, "func", function), "__module__", "")).startswith("pydantic")
 
 
 def from_model(model: Any, value: Any) -> Any:

@@ -4,8 +4,9 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, NotRequired, TypedDict
 
-from ._codecs import encode_json, to_json_schema
+from ._codecs import encode_json
 from ._errors import bad_request
+from ._model_schema import to_json_schema
 from ._models import is_pydantic
 
 # A class could not have the member `global`.

@@ -4,6 +4,9 @@ import type { KeyspaceState } from './keyspace-state.ts';
 import { formatGap } from './row-changes.ts';
 import { formatName, listIndexPaths } from './sql-text.ts';
 
+/** What a temporary index keeps of a name. With a suffix, that is within the limit of 64 characters. */
+const KEPT_NAME_CHARS = 54;
+
 /** The statements for indexes. An index takes its types from the schema, so it is dropped before that changes, and built after. */
 interface IndexSteps {
   /** They precede the schemas of the first migration. */
@@ -60,10 +63,13 @@ export function listIndexChanges(
       else drops.push(drop(name));
     }
   }
+  const taken = new Set([...before.keys(), ...after.keys()]);
   for (const [name, text] of after) {
     if (kept.delete(name)) {
-      let spare = `${name}_next`;
-      while (before.has(spare) || after.has(spare)) spare += '_';
+      const stem = `${name.slice(0, KEPT_NAME_CHARS)}_next`;
+      let spare = stem;
+      for (let i = 2; taken.has(spare); i++) spare = `${stem}${i}`;
+      taken.add(spare);
       const interim = text.replace(`INDEX ${formatName(name)}`, () => `INDEX ${formatName(spare)}`);
       if (isUnique(text)) second.push(`${interim};`);
       replacements.push(drop(name), `${text};`, ...(isUnique(text) ? [drop(spare)] : []));

@@ -361,6 +361,11 @@ describe('times', () => {
     ]);
   });
 
+  it('names a renamed field by its new name', () => {
+    const [first] = evolve(object({ a: TIME }), object({ b: TEXT }), { rename: { 'users.a': 'b' } });
+    expect(first[1]).toEqual(toText('users.b'));
+  });
+
   it('names the inner levels of a recursive model, which have no types between the migrations', () => {
     const fields = { at: TIME, children: { type: 'array', items: { $ref: '#' } } };
     const [first, second] = evolve(object(fields), object({ ...fields, a: { default: 1 } }));
@@ -436,6 +441,16 @@ describe('indexes', () => {
         'DROP INDEX IF EXISTS a_next ON users;',
       ],
     ]);
+  });
+
+  it('gives temporary ones valid and distinct names, however long theirs are', () => {
+    const names = ['1', '2'].map((end) => end.padStart(64, 'u'));
+    const [before, after] = ['a', 'b'].map((field) =>
+      withIndexes(...names.map((name) => unique(name, field))),
+    );
+    const [lines] = listLines(change(before, after, { drop: names.map((name) => `index:users.${name}`) }));
+    const created = lines.flatMap((line) => /^CREATE UNIQUE INDEX (\w{1,64}) /.exec(line)?.[1] ?? []);
+    expect(new Set(created).size).toBe(4);
   });
 
   it('builds one on a field that becomes a time after the schema, and leaves a gap for one that exists', () => {

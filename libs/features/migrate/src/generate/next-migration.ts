@@ -345,7 +345,8 @@ class Draft {
     );
     const [expanded, complete] = [between, allowRemoved(b)].map((shape) => shapes.format(shape));
     const running = JSON.stringify(expanded);
-    first.expansions.push(...warn(old, running), { keyspace, schema: expanded });
+    const oldModel = renamed.length === 0 ? old : JSON.stringify(shapes.format(withNewNames));
+    first.expansions.push(...warn(oldModel, running), { keyspace, schema: expanded });
     first.moves.push(...moves);
     second.checks.push(...warn(next, running));
     if (removals.length > 0 && conversions.length + values.length > 0)

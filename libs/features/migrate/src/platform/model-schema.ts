@@ -1,6 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { model as toCodec, type ModelSchema } from '@holdfast/client';
-import { utf8 } from '@holdfast/io';
 import { badRequest } from '@holdfast/wire';
 
 /** A schema of zod 4.2 or later, or of another library that implements Standard JSON Schema (https://standardschema.dev/json-schema). */
@@ -23,6 +22,8 @@ interface ZodPart {
 }
 
 interface ZodSchema extends ModelSchema {
+  /** `optin` is set if an object can lack a field of this type. */
+  readonly _zod: { readonly optin?: string };
   readonly def: {
     readonly type: string;
     readonly shape?: Readonly<Record<string, ZodSchema>>;
@@ -65,7 +66,7 @@ export async function toJsonSchema(model: DeclaredModel): Promise<Record<string,
   return standard.jsonSchema.output({ target: 'draft-2020-12', libraryOptions });
 }
 
-/** Removes the rules that would refuse a value of the codec, and a default that the codec would refuse. */
+/** Removes the rules that would refuse a value of the codec, and takes defaults from what the model reads, which zod's annotations can miss. */
 function fitToCodec({ zodSchema, jsonSchema }: ZodPart): void {
   const { type, shape, checks = [] } = zodSchema.def;
   Object.assign(jsonSchema, WRITTEN_AS[type]);
@@ -75,21 +76,27 @@ function fitToCodec({ zodSchema, jsonSchema }: ZodPart): void {
     delete jsonSchema['allOf'];
   }
   if (!Number.isInteger(jsonSchema['multipleOf'])) delete jsonSchema['multipleOf'];
-  const { required } = jsonSchema as { readonly required?: readonly string[] };
-  if (shape !== undefined && required !== undefined)
-    jsonSchema['required'] = required.filter((name) => !canBeAbsent(shape[name]));
-  if (!('default' in jsonSchema)) return;
+  const { required = [] } = jsonSchema as { readonly required?: readonly string[] };
+  if (shape !== undefined)
+    jsonSchema['required'] = Object.keys(shape).filter((name) => {
+      const absent = readAbsent(shape[name]);
+      return absent === undefined ? required.includes(name) : absent.value !== undefined;
+    });
+  delete jsonSchema['default'];
+  const value = zodSchema._zod.optin === undefined ? undefined : readAbsent(zodSchema)?.value;
+  if (value === undefined) return;
   try {
-    const codec = toCodec(zodSchema);
-    codec.encode(codec.decode(utf8(JSON.stringify(jsonSchema['default']))));
+    const text = new TextDecoder().decode(toCodec<unknown>(zodSchema, { bigint: true }).encode(value));
+    if (JSON.stringify(JSON.parse(text)) === text) jsonSchema['default'] = JSON.parse(text);
   } catch {
-    delete jsonSchema['default'];
+    // The model could not read this default back.
   }
 }
 
-function canBeAbsent(field: ModelSchema): boolean {
+/** What the model reads for a missing field; undefined if it fails. */
+function readAbsent(field: ModelSchema): { readonly value: unknown } | undefined {
   const result = field['~standard'].validate(undefined);
-  if (!('then' in result)) return result.issues === undefined && result.value === undefined;
+  if (!('then' in result)) return result.issues === undefined ? result : undefined;
   result.catch(() => undefined);
-  return false;
+  return undefined;
 }

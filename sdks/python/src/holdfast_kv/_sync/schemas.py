@@ -6,9 +6,9 @@ from typing import Any, Unpack
 
 from .. import _shapes as shapes
 from .._arguments import checks_arguments
-from .._codecs import to_json_schema
 from .._errors import HoldfastError, bad_request
 from .._generated import responses
+from .._model_schema import to_json_schema
 from .._models import is_pydantic
 from .._options import CallOptions, DefinitionOptions, given
 from .._protocol import Request, present, resource_path, with_fence

@@ -1,0 +1,113 @@
+"""The JSON Schema of a pydantic model, as the codec stores its values."""
+
+import sys
+from collections.abc import Mapping
+from decimal import Decimal
+from enum import Flag
+from typing import Any
+
+from ._codecs import snapshot
+from ._errors import HoldfastError
+from ._model_fields import is_generating
+from ._models import dump
+
+
+def to_json_schema(model: Any) -> Any:
+    """The schema of the documents that `encode_model` makes of a pydantic model.
+
+    Migrations store its defaults. So it has only those that are known to be what the model reads for a
+    missing field, and in the form in which a write would store them. A field with another one is required.
+    """
+    base: Any = sys.modules["pydantic.json_schema"].GenerateJsonSchema
+    core = sys.modules["pydantic_core"]
+
+    def decimal_schema(self: Any, schema: Any) -> Any:
+        # SQL would not find a Decimal that another writer has stored as text.
+        both = base.decimal_schema(self, schema)
+        numbers = [choice for choice in both.get("anyOf", []) if choice.get("type") == "number"]
+        return numbers[0] | {"format": "decimal"} if numbers else both
+
+    def default_schema(self: Any, schema: Any) -> Any:
+        factory = schema.get("default_factory")
+        is_constant = factory is not None and not is_generating(factory)
+        default = factory() if is_constant else schema.get("default", absent)
+        result = self.generate_inner(schema["schema"])
+        if default is absent:
+            return result
+        try:
+            return result | {"default": snapshot(_to_stored(default, self.encode_default))}
+        except (HoldfastError, TypeError, ValueError):
+            return result
+
+    def model_schema(self: Any, schema: Any) -> Any:
+        decorators = schema["cls"].__pydantic_decorators__
+        validators = (*decorators.model_validators.values(), *decorators.root_validators.values())
+        sees_document.append(any(validator.info.mode != "after" for validator in validators))
+        try:
+            return base.model_schema(self, schema)
+        finally:
+            sees_document.pop()
+
+    def generate_inner(self: Any, schema: Any) -> Any:
+        before = len(serialized)
+        try:
+            result = base.generate_inner(self, schema)
+        except core.PydanticOmit:
+            # `SkipJsonSchema` hides a part from the readers of an API, but it is still stored.
+            return {"type": "null"} if schema["type"] == "none" else {}
+        serializer = schema.get("serialization") or {}
+        if "function" in serializer and not _is_of_pydantic(serializer["function"]):
+            # The result of the serializer is stored, or the number or the time whose text it is.
+            serialized.append(schema)
+            own = self.generate_inner(serializer["return_schema"]) if "return_schema" in serializer else {}
+            kept = {"default": None} if result.pop("default", ...) is None else {}
+            return (own if own in ({}, result) else {"anyOf": [result, own]}) | kept
+        # A second alias, or a validator that gets the document, can find another value for a missing field.
+        alias = schema.get("validation_alias")
+        is_derived = isinstance(alias, list) and len(alias) > 1
+        is_derived |= schema["type"] == "model-field" and sees_document[-1]
+        is_unknown = (is_derived or len(serialized) > before) and result.get("default") is not None
+        if is_unknown or schema.get("serialization_exclude"):
+            result.pop("default", None)
+        return result
+
+    def field_is_required(self: Any, field: Any, total: bool) -> bool:
+        own = field["schema"]
+        has_default = "default_factory" in own or own.get("default", absent) is not absent
+        is_unknown = has_default and "default" not in self.generate_inner(field)
+        is_stored = not field.get("serialization_exclude") and not field.get("serialization_exclude_if")
+        return (is_unknown and is_stored) or bool(base.field_is_required(self, field, total))
+
+    def enum_schema(self: Any, schema: Any) -> Any:
+        return {"type": "integer"} if issubclass(schema["cls"], Flag) else base.enum_schema(self, schema)
+
+    # The sentinel of pydantic 2.12 for a field that is not written.
+    absent = getattr(core, "MISSING", ...)
+    serialized: list[Any] = []
+    sees_document: list[bool] = []
+    methods = (decimal_schema, default_schema, model_schema, enum_schema, generate_inner, field_is_required)
+    # The mode overrides the one that a model chooses for its API.
+    members = {"mode": "validation"} | {method.__name__: method for method in methods}
+    generator = type("Generator", (base,), members)
+    return model.model_json_schema(schema_generator=generator)
+
+
+def _to_stored(value: Any, convert: Any) -> Any:
+    """Gives sets an order, because theirs differs between processes. `convert` is for types of pydantic."""
+    if isinstance(value, Mapping):
+        names = (name if type(name) is str else next(iter(convert({name: None}))) for name in value)
+        return dict(zip(names, (_to_stored(part, convert) for part in value.values()), strict=True))
+    if isinstance(value, list | tuple | set | frozenset):
+        elements = [_to_stored(element, convert) for element in value]
+        return sorted(elements, key=str) if isinstance(value, set | frozenset) else elements
+    if value is None or isinstance(value, int | float | Decimal) or type(value) is str:
+        return value
+    try:
+        return _to_stored(dump(value), convert)
+    except TypeError:
+        return convert(value)
+
+
+def _is_of_pydantic(function: Any) -> bool:
+    """The serializers of its own types write what their schemas describe."""
+    return str(getattr(getattr(function, "func", function), "__module__", "")).startswith("pydantic")

@@ -9,19 +9,21 @@ import shlex
 import subprocess
 import sys
 from collections.abc import Iterator
-from datetime import UTC, datetime
+from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from enum import Enum
 from pathlib import Path
-from typing import Annotated, Any, Literal
+from typing import Annotated, Any, Literal, Self
 
 import pytest
 from pydantic import (
+    AfterValidator,
     AliasChoices,
     AwareDatetime,
     BaseModel,
     Field,
     PlainSerializer,
+    SecretStr,
     model_serializer,
     model_validator,
 )
@@ -133,15 +135,20 @@ def test_has_only_the_defaults_that_the_model_reads(db: Client, name: str) -> No
         slug: str = ""
         note: str | None = None
 
-        @model_validator(mode="before")
-        @classmethod
-        def derive(cls, data: Any) -> Any:
-            return {"slug": "derived"} | data
+        @model_validator(mode="after")
+        def derive(self) -> Self:
+            self.slug = self.slug if "slug" in self.model_fields_set else "derived"
+            return self
 
     class Model(BaseModel):
         derived: Derived
         quota: int = Field(10, validation_alias=AliasChoices("quota", "limit"))
         bound: float = math.inf
+        bio: str = Field(default="", min_length=1)
+        fee: Annotated[int, AfterValidator(lambda fee: fee * 100)] = 5
+        secret: SecretStr = SecretStr("secret")
+        wait: timedelta = Field(default="PT5S", validate_default=True)
+        tree: Tree | None = None
         hidden: int = Field(1, exclude=True)
         letters: set[letter] = set(letter)
         groups: dict[int, set[str]] = {1: set("abcdefgh")}
@@ -149,8 +156,14 @@ def test_has_only_the_defaults_that_the_model_reads(db: Client, name: str) -> No
 
     schema: Any = db.schemas.set(db.keyspaces.create(name).name, Model).schema
     defaults = {field: rule["default"] for field, rule in schema["properties"].items() if "default" in rule}
-    assert defaults == {"letters": [*range(1, 9)], "groups": {"1": list("abcdefgh")}, "path": "a"}
-    assert schema["required"] == ["derived", "quota", "bound"]
+    assert defaults == {
+        "letters": [*range(1, 9)],
+        "groups": {"1": list("abcdefgh")},
+        "path": "a",
+        "wait": "PT5S",
+        "tree": None,
+    }
+    assert schema["required"] == ["derived", "quota", "bound", "bio", "fee", "secret"]
     assert schema["$defs"]["Derived"]["required"] == ["slug"]
 
 

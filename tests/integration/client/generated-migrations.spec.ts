@@ -398,6 +398,13 @@ it('refuses a model whose fields are unknown', async () => {
   await expect(createApplication().generate({ model: Hidden })).rejects.toThrow('allows any value');
 });
 
+// Zod 4.6.7 throws a SyntaxError for this default, as when it comes from a variable that is not set.
+it('names the keyspace of a model that has no JSON Schema', async () => {
+  const app = createApplication();
+  const Unset = z.object({ a: z.any().default(undefined) });
+  await expect(app.generate({ model: Unset })).rejects.toThrow(`${app.name}: its model has no JSON Schema`);
+});
+
 it('keeps a new field if the old version updates a row, or its model keeps unknown fields', async () => {
   const app = createApplication();
   const Old = z.object({ title: z.string() });

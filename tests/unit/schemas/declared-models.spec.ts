@@ -73,6 +73,18 @@ it.each<[string, z.ZodType]>([
   });
 });
 
+it('has no defaults if code gets an object before its fields do', async () => {
+  const Inner = z.object({
+    status: z.string().default('open'),
+    get next() {
+      return Inner.optional();
+    },
+  });
+  const derived = z.preprocess((value) => ({ status: 'closed', ...(value as object) }), Inner);
+  for (const own of [derived, z.object({ list: z.array(derived) })])
+    expect(JSON.stringify(await toJsonSchema(own))).not.toContain('default');
+});
+
 it('has no default for a field that only coerces, or is only annotated with one', async () => {
   const schema = await toJsonSchema(
     z.object({ a: z.coerce.string(), b: z.int().optional().meta({ default: 1 }) }),

@@ -7,9 +7,9 @@ from enum import Flag
 from typing import Any
 
 from ._codecs import snapshot
-from ._errors import HoldfastError
-from ._model_fields import is_generating
+from ._model_fields import find_difference, is_generating
 from ._models import dump
+from ._updates import has_model_code
 
 
 def to_json_schema(model: Any) -> Any:
@@ -28,25 +28,32 @@ def to_json_schema(model: Any) -> Any:
         return numbers[0] | {"format": "decimal"} if numbers else both
 
     def default_schema(self: Any, schema: Any) -> Any:
-        factory = schema.get("default_factory")
-        is_constant = factory is not None and not is_generating(factory)
-        default = factory() if is_constant else schema.get("default", absent)
         result = self.generate_inner(schema["schema"])
-        if default is absent:
+        if not has_default(schema) or is_generating(schema.get("default_factory")):
             return result
+        # Pydantic does not validate defaults, so each must be read back as it is, like a written value.
+        whole = {"type": "definitions", "schema": schema, "definitions": definitions}
         try:
-            return result | {"default": snapshot(_to_stored(default, self.encode_default))}
-        except (HoldfastError, TypeError, ValueError):
+            validator = core.SchemaValidator(whole, enclosing[-1].get("config"))
+            default = validator.get_default_value().value
+            stored = snapshot(_to_stored(default, self.encode_default))
+            difference = find_difference(default, validator.validate_python(stored, strict=False), "")
+        except Exception:
+            # The validators of an application can raise anything.
             return result
+        return result if difference else result | {"default": stored}
+
+    def has_default(schema: Any) -> bool:
+        # `MISSING` is the sentinel of pydantic 2.12 for a field that is not written.
+        absent = getattr(core, "MISSING", ...)
+        return "default_factory" in schema or schema.get("default", absent) is not absent
 
     def model_schema(self: Any, schema: Any) -> Any:
-        decorators = schema["cls"].__pydantic_decorators__
-        validators = (*decorators.model_validators.values(), *decorators.root_validators.values())
-        sees_document.append(any(validator.info.mode != "after" for validator in validators))
+        enclosing.append(schema)
         try:
             return base.model_schema(self, schema)
         finally:
-            sees_document.pop()
+            enclosing.pop()
 
     def generate_inner(self: Any, schema: Any) -> Any:
         before = len(serialized)
@@ -62,29 +69,26 @@ def to_json_schema(model: Any) -> Any:
             own = self.generate_inner(serializer["return_schema"]) if "return_schema" in serializer else {}
             kept = {"default": None} if result.pop("default", ...) is None else {}
             return (own if own in ({}, result) else {"anyOf": [result, own]}) | kept
-        # A second alias, or a validator that gets the document, can find another value for a missing field.
+        # A second alias, or code that sees the whole model, can find another value for a missing field.
         alias = schema.get("validation_alias")
         is_derived = isinstance(alias, list) and len(alias) > 1
-        is_derived |= schema["type"] == "model-field" and sees_document[-1]
+        is_derived |= schema["type"] == "model-field" and has_model_code(enclosing[-1]["cls"])
         is_unknown = (is_derived or len(serialized) > before) and result.get("default") is not None
         if is_unknown or schema.get("serialization_exclude"):
             result.pop("default", None)
         return result
 
     def field_is_required(self: Any, field: Any, total: bool) -> bool:
-        own = field["schema"]
-        has_default = "default_factory" in own or own.get("default", absent) is not absent
-        is_unknown = has_default and "default" not in self.generate_inner(field)
+        is_unknown = has_default(field["schema"]) and "default" not in self.generate_inner(field)
         is_stored = not field.get("serialization_exclude") and not field.get("serialization_exclude_if")
         return (is_unknown and is_stored) or bool(base.field_is_required(self, field, total))
 
     def enum_schema(self: Any, schema: Any) -> Any:
         return {"type": "integer"} if issubclass(schema["cls"], Flag) else base.enum_schema(self, schema)
 
-    # The sentinel of pydantic 2.12 for a field that is not written.
-    absent = getattr(core, "MISSING", ...)
+    definitions = model.__pydantic_core_schema__.get("definitions", [])
     serialized: list[Any] = []
-    sees_document: list[bool] = []
+    enclosing: list[Any] = [{}]
     methods = (decimal_schema, default_schema, model_schema, enum_schema, generate_inner, field_is_required)
     # The mode overrides the one that a model chooses for its API.
     members = {"mode": "validation"} | {method.__name__: method for method in methods}

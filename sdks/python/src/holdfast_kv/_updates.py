@@ -94,7 +94,7 @@ def _assign(model: Any, given: dict[str, Any]) -> list[dict[str, Any]]:
     """The operations that replace some fields of a document. `given` has their stored names."""
     fields, operations = list_fields(model), []
     if fields.keys() - given.keys():
-        if _has_model_code(model):
+        if has_model_code(model):
             raise ValueError(
                 f"{model.__name__} checks or converts its fields together, so pass all of them, or use set"
             )
@@ -257,7 +257,7 @@ def _reads_other_members(model: Any) -> bool:
 
 
 @lru_cache(maxsize=256)
-def _has_model_code(model: Any) -> bool:
+def has_model_code(model: Any) -> bool:
     """Whether the model runs code that can see more than one of its fields."""
     if not is_pydantic(model):
         # A dataclass of pydantic validates in its constructor, which needs all the fields.
@@ -308,7 +308,7 @@ def _has_code_around(kind: Any) -> bool:
         return _has_code_around(inner)
     if is_pydantic(kind) and kind.__pydantic_root_model__:
         inner = kind.model_fields["root"].annotation
-        return _has_model_code(kind) or _has_root_code(kind) or _has_code_around(inner)
+        return has_model_code(kind) or _has_root_code(kind) or _has_code_around(inner)
     if hasattr(kind, "__metadata__"):
         return any(hasattr(part, "func") for part in kind.__metadata__) or _has_code_around(get_args(kind)[0])
     return get_origin(kind) in (Union, UnionType) and any(map(_has_code_around, get_args(kind)))

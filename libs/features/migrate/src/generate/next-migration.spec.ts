@@ -320,6 +320,14 @@ describe('defaults', () => {
     expect(evolve(old, next)[0][1]).toBe('UPDATE users SET a = 1 WHERE a IS MISSING;');
   });
 
+  it('needs no gap for a field that loses it', () => {
+    const fill = 'UPDATE users SET a = 1 WHERE a IS MISSING;';
+    expect(evolve(optional({ ...INTEGER, default: 1 }), object({ a: INTEGER }))).toEqual([
+      [setSchema(2), fill],
+      [ON_REQUEST, fill, setSchema(3)],
+    ]);
+  });
+
   it('stores the first one of an optional field', () => {
     expect(evolve(optional(INTEGER), optional({ ...INTEGER, default: 1 }))[0]).toEqual([
       setSchema(2),

@@ -323,7 +323,7 @@ class Draft {
     for (const phase of this.answers.hasRenames ? [first] : [first, second]) {
       // The only gaps of a wider schema can be those of recursive parts, which the comparison of the whole has cleared.
       if (!isWider) phase.conversions.push(...conversions);
-      phase.defaults.push(...defaults);
+      phase.defaults.push(...defaults.filter((line) => phase === second || !moves.includes(line)));
       phase.values.push(...values);
     }
     if (isWider) {

@@ -112,9 +112,11 @@ export function listRowChanges(
       // A query does not know the defaults of a model, so it would overlook the rows without an optional field.
       const isFirstDefault = added.has(name) || (hasOtherDefault && oldDefault === undefined);
       if (!becomesRequired && !(isFirstDefault && (shape['default'] ?? null) !== null)) continue;
+      const keepsDefault = !('default' in shape) && old !== undefined && shapes.includes(shape, old);
+      const value = keepsDefault ? oldDefault : shape['default'];
       // The default of an object would give a value to its fields too, and so hide the rows that their gaps have missed.
-      if ('default' in shape && changes.values.length === gaps)
-        changes.defaults.push(fill(formatValue(shape['default'])));
+      if (value !== undefined && changes.values.length === gaps)
+        changes.defaults.push(fill(formatValue(value)));
       else changes.values.push(formatGap(`Give ${subject(path)} a value: ${fill('…')}`));
     }
   }

@@ -27,7 +27,11 @@ export function toSentKeyspaces(declaration: Declaration): Promise<readonly Sent
     if ('model' in declared && given !== undefined)
       throw badRequest(`${name}: declare a model or a schema, not both`);
     // A model that is undefined by mistake, as after a circular import, must not drop the schema.
-    const schema = 'model' in declared ? await toJsonSchema(model!) : given;
+    const schema = await ('model' in declared ? toJsonSchema(model!) : Promise.resolve(given)).catch(
+      (error: unknown) => {
+        throw badRequest(`${name}: its model has no JSON Schema: ${(error as Error).message}`);
+      },
+    );
     return {
       ...rest,
       name,

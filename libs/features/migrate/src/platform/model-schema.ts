@@ -53,11 +53,15 @@ export async function toJsonSchema(model: DeclaredModel): Promise<Record<string,
       'a model is a schema of zod 4.2 or later, but not of zod/mini, or another Standard JSON Schema',
     );
   const defaults = new Map<object, string | undefined>();
+  let isPreprocessed = false;
   const override = ({ zodSchema, jsonSchema }: ZodPart): void => {
     fitToCodec({ zodSchema, jsonSchema });
+    // Code that gets an object before its fields do can find another value for a missing one.
+    isPreprocessed ||=
+      zodSchema.def.type === 'pipe' && /"(?:properties|\$ref)":/.test(JSON.stringify(jsonSchema));
     const text = JSON.stringify(jsonSchema['default']);
     if (!defaults.has(zodSchema)) defaults.set(zodSchema, text);
-    else if (defaults.get(zodSchema) !== text) delete jsonSchema['default'];
+    else if (isPreprocessed || defaults.get(zodSchema) !== text) delete jsonSchema['default'];
   };
   const libraryOptions = standard.vendor === 'zod' ? { unrepresentable: 'any', override } : {};
   // Zod does not tell a generated default, such as an id or the time, from a constant. A migration must not give it to all rows.

@@ -21,9 +21,11 @@ from pydantic import (
     AliasChoices,
     AwareDatetime,
     BaseModel,
+    BeforeValidator,
     Field,
     PlainSerializer,
     SecretStr,
+    create_model,
     model_serializer,
     model_validator,
 )
@@ -131,23 +133,13 @@ def test_another_default_does_not_change_the_existing_rows(db: Client, name: str
 def test_has_only_the_defaults_that_the_model_reads(db: Client, name: str) -> None:
     letter = Enum("letter", "a b c d e f g h")
 
-    class Derived(BaseModel):
-        slug: str = ""
-        note: str | None = None
-
-        @model_validator(mode="after")
-        def derive(self) -> Self:
-            self.slug = self.slug if "slug" in self.model_fields_set else "derived"
-            return self
-
     class Model(BaseModel):
-        derived: Derived
-        quota: int = Field(10, validation_alias=AliasChoices("quota", "limit"))
         bound: float = math.inf
         bio: str = Field(default="", min_length=1)
+        token: Annotated[str, AfterValidator(lambda own: own or "new")] = Field("", validate_default=True)
         fee: Annotated[int, AfterValidator(lambda fee: fee * 100)] = 5
         secret: SecretStr = SecretStr("secret")
-        wait: timedelta = Field(default="PT5S", validate_default=True)
+        wait: timedelta = Field(timedelta(seconds=5), json_schema_extra={"default": "PT1S"})
         tree: Tree | None = None
         hidden: int = Field(1, exclude=True)
         letters: set[letter] = set(letter)
@@ -163,8 +155,31 @@ def test_has_only_the_defaults_that_the_model_reads(db: Client, name: str) -> No
         "wait": "PT5S",
         "tree": None,
     }
-    assert schema["required"] == ["derived", "quota", "bound", "bio", "fee", "secret"]
-    assert schema["$defs"]["Derived"]["required"] == ["slug"]
+    assert schema["required"] == ["bound", "bio", "token", "fee", "secret"]
+    assert "$comment" not in schema
+
+
+class Checked(NextAddress):
+    @model_validator(mode="after")
+    def derive(self) -> Self:
+        return self
+
+
+class Aliased(Address):
+    country: str = Field("CH", validation_alias=AliasChoices("country", "city"))
+
+
+@pytest.mark.parametrize("kind", [Checked, Aliased, Annotated[NextAddress, BeforeValidator(lambda own: own)]])
+def test_asks_before_it_stores_a_default_that_code_could_replace(db: Client, name: str, kind: Any) -> None:
+    files: dict[str, str] = {}
+    for address in (Address, kind):
+        if files:
+            db.migrate(files, keyspace=f"{name}_records")
+        declaration: Declaration = {name: {"model": create_model("User", address=(address, ...))}}
+        files.update(db.migrations.compare(declaration, files, keyspace=f"{name}_records").files)
+    [line] = files[f"0002_change_{name}.sql"].splitlines()[1:]
+    assert line.startswith("-- holdfast:todo ")
+    assert "SET address.country = 'CH'" in line
 
 
 def test_an_unknown_default_is_a_gap_and_a_serializer_decides_the_type(db: Client, name: str) -> None:

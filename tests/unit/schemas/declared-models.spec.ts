@@ -73,7 +73,7 @@ it.each<[string, z.ZodType]>([
   });
 });
 
-it('has no defaults if code gets an object before its fields do', async () => {
+it('says so if code gets an object before its fields do', async () => {
   const Inner = z.object({
     status: z.string().default('open'),
     get next() {
@@ -82,7 +82,10 @@ it('has no defaults if code gets an object before its fields do', async () => {
   });
   const derived = z.preprocess((value) => ({ status: 'closed', ...(value as object) }), Inner);
   for (const own of [derived, z.object({ list: z.array(derived) })])
-    expect(JSON.stringify(await toJsonSchema(own))).not.toContain('default');
+    expect(await toJsonSchema(own)).toMatchObject({ $comment: 'holdfast:derives-values' });
+  expect(await toJsonSchema(z.object({ a: z.preprocess(String, z.string()) }))).not.toHaveProperty(
+    '$comment',
+  );
 });
 
 it('has no default for a field that only coerces, or is only annotated with one', async () => {

@@ -11,12 +11,15 @@ from ._model_fields import find_difference, is_generating
 from ._models import dump
 from ._updates import has_model_code
 
+_DERIVES_VALUES = "holdfast:derives-values"
+"""The `$comment` of a model whose code can find another value for a missing field than its default."""
+
 
 def to_json_schema(model: Any) -> Any:
     """The schema of the documents that `encode_model` makes of a pydantic model.
 
-    Migrations store its defaults. So it has only those that are known to be what the model reads for a
-    missing field, and in the form in which a write would store them. A field with another one is required.
+    Migrations store its defaults. So it has only the constants that the model reads back, in the form in
+    which a write would store them. A field with another default is required.
     """
     base: Any = sys.modules["pydantic.json_schema"].GenerateJsonSchema
     core = sys.modules["pydantic_core"]
@@ -28,20 +31,22 @@ def to_json_schema(model: Any) -> Any:
         return numbers[0] | {"format": "decimal"} if numbers else both
 
     def default_schema(self: Any, schema: Any) -> Any:
-        result = self.generate_inner(schema["schema"])
-        if not has_default(schema) or is_generating(schema.get("default_factory")):
-            return result
+        return self.generate_inner(schema["schema"])
+
+    def find_default(self: Any, schema: Any) -> dict[str, Any]:
+        factory = schema.get("default_factory")
+        if not has_default(schema) or is_generating(factory):
+            return {}
         # Pydantic does not validate defaults, so each must be read back as it is, like a written value.
         whole = {"type": "definitions", "schema": schema, "definitions": definitions}
         try:
-            validator = core.SchemaValidator(whole, enclosing[-1].get("config"))
-            default = validator.get_default_value().value
+            default = factory() if factory else schema["default"]
             stored = snapshot(_to_stored(default, self.encode_default))
-            difference = find_difference(default, validator.validate_python(stored, strict=False), "")
+            read = core.SchemaValidator(whole, configs[-1]).validate_python(stored, strict=False)
+            return {} if find_difference(default, read, "") else {"default": stored}
         except Exception:
             # The validators of an application can raise anything.
-            return result
-        return result if difference else result | {"default": stored}
+            return {}
 
     def has_default(schema: Any) -> bool:
         # `MISSING` is the sentinel of pydantic 2.12 for a field that is not written.
@@ -49,34 +54,33 @@ def to_json_schema(model: Any) -> Any:
         return "default_factory" in schema or schema.get("default", absent) is not absent
 
     def model_schema(self: Any, schema: Any) -> Any:
-        enclosing.append(schema)
+        configs.append(schema.get("config"))
         try:
             return base.model_schema(self, schema)
         finally:
-            enclosing.pop()
+            configs.pop()
 
     def generate_inner(self: Any, schema: Any) -> Any:
+        nonlocal derives_values
         before = len(serialized)
         try:
             result = base.generate_inner(self, schema)
         except core.PydanticOmit:
             # `SkipJsonSchema` hides a part from the readers of an API, but it is still stored.
             return {"type": "null"} if schema["type"] == "none" else {}
+        derives_values |= _can_derive(schema, result)
         serializer = schema.get("serialization") or {}
         if "function" in serializer and not _is_of_pydantic(serializer["function"]):
             # The result of the serializer is stored, or the number or the time whose text it is.
             serialized.append(schema)
             own = self.generate_inner(serializer["return_schema"]) if "return_schema" in serializer else {}
-            kept = {"default": None} if result.pop("default", ...) is None else {}
-            return (own if own in ({}, result) else {"anyOf": [result, own]}) | kept
-        # A second alias, or code that sees the whole model, can find another value for a missing field.
-        alias = schema.get("validation_alias")
-        is_derived = isinstance(alias, list) and len(alias) > 1
-        is_derived |= schema["type"] == "model-field" and has_model_code(enclosing[-1]["cls"])
-        is_unknown = (is_derived or len(serialized) > before) and result.get("default") is not None
-        if is_unknown or schema.get("serialization_exclude"):
-            result.pop("default", None)
-        return result
+            return own if own in ({}, result) else {"anyOf": [result, own]}
+        if not schema["type"].endswith("-field"):
+            return result
+        result.pop("default", None)
+        default = {} if schema.get("serialization_exclude") else find_default(self, schema["schema"])
+        # The form in which a serializer would store a default is unknown.
+        return result if len(serialized) > before and default != {"default": None} else result | default
 
     def field_is_required(self: Any, field: Any, total: bool) -> bool:
         is_unknown = has_default(field["schema"]) and "default" not in self.generate_inner(field)
@@ -88,12 +92,23 @@ def to_json_schema(model: Any) -> Any:
 
     definitions = model.__pydantic_core_schema__.get("definitions", [])
     serialized: list[Any] = []
-    enclosing: list[Any] = [{}]
+    configs: list[Any] = [None]
+    derives_values = False
     methods = (decimal_schema, default_schema, model_schema, enum_schema, generate_inner, field_is_required)
     # The mode overrides the one that a model chooses for its API.
     members = {"mode": "validation"} | {method.__name__: method for method in methods}
     generator = type("Generator", (base,), members)
-    return model.model_json_schema(schema_generator=generator)
+    result = model.model_json_schema(schema_generator=generator)
+    return result | {"$comment": _DERIVES_VALUES} if derives_values else result
+
+
+def _can_derive(schema: Any, described: Any) -> bool:
+    """Whether a part of a core schema has code that sees an object, or a field with a second alias."""
+    if schema["type"] == "model":
+        return has_model_code(schema["cls"])
+    if schema["type"].startswith("function-") and not _is_of_pydantic(schema["function"]["function"]):
+        return any(f"'{keyword}':" in repr(described) for keyword in ("properties", "$ref"))
+    return isinstance(alias := schema.get("validation_alias"), list) and len(alias) > 1
 
 
 def _to_stored(value: Any, convert: Any) -> Any:
@@ -113,5 +128,5 @@ def _to_stored(value: Any, convert: Any) -> Any:
 
 
 def _is_of_pydantic(function: Any) -> bool:
-    """The serializers of its own types write what their schemas describe."""
+    """The serializers and validators of its own types do what their schemas describe."""
     return str(getattr(getattr(function, "func", function), "__module__", "")).startswith("pydantic")

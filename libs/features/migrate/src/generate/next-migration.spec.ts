@@ -320,6 +320,17 @@ describe('defaults', () => {
     expect(evolve(old, next)[0][1]).toBe('UPDATE users SET a = 1 WHERE a IS MISSING;');
   });
 
+  it('only suggests the backfills of a model whose code can derive values', () => {
+    const next = {
+      ...object({ a: { default: 5 }, b: { default: 1 } }, []),
+      $comment: 'holdfast:derives-values',
+    };
+    expect(evolve(optional({ default: null }), next)[0].slice(1)).toEqual([
+      expect.stringMatching(/^-- holdfast:todo .* SET a = NULL /),
+      expect.stringMatching(/^-- holdfast:todo .* SET b = 1 /),
+    ]);
+  });
+
   it('needs no gap for a field that loses it', () => {
     const fill = 'UPDATE users SET a = 1 WHERE a IS MISSING;';
     expect(evolve(optional({ ...INTEGER, default: 1 }), object({ a: INTEGER }))).toEqual([

@@ -12,7 +12,15 @@ import {
   type Settings,
 } from './keyspace-state.ts';
 import { formatGap, listRowChanges } from './row-changes.ts';
-import { addMember, type FieldPath, findUsedField, forbidBoth, type Shape, Shapes } from './schema-shape.ts';
+import {
+  addMember,
+  derivesValues,
+  type FieldPath,
+  findUsedField,
+  forbidBoth,
+  type Shape,
+  Shapes,
+} from './schema-shape.ts';
 import { formatName, formatSubject, formatValue, listIndexPaths } from './sql-text.ts';
 
 /** A lower value of these settings can refuse writes. Their value 0 means no limit. */
@@ -317,14 +325,16 @@ class Draft {
       [a, b],
       shapes,
       this.answers,
+      [old, next].some(derivesValues),
     );
     const isWider = shapes.includes(b, a, true);
     // The second migration repeats the backfills for what the old version has written meanwhile. During a rename, it is stopped.
     for (const phase of this.answers.hasRenames ? [first] : [first, second]) {
       // The only gaps of a wider schema can be those of recursive parts, which the comparison of the whole has cleared.
       if (!isWider) phase.conversions.push(...conversions);
-      phase.defaults.push(...defaults.filter((line) => phase === second || !moves.includes(line)));
-      phase.values.push(...values);
+      const isNew = (line: string): boolean => phase === second || !moves.includes(line);
+      phase.defaults.push(...defaults.filter(isNew));
+      phase.values.push(...values.filter(isNew));
     }
     if (isWider) {
       first.expansions.push(...warn(old, next), final);

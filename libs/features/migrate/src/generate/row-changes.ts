@@ -21,7 +21,7 @@ export interface RowChanges {
   readonly conversions: string[];
   /** They can run while both versions of the application write, and can be repeated. */
   readonly defaults: string[];
-  /** The gaps for required fields without a default. */
+  /** The gaps for fields without a default that can be trusted. */
   readonly values: string[];
   /** They run when the old version has stopped. */
   readonly removals: string[];
@@ -36,12 +36,17 @@ export function formatGap(task: string): string {
   return `-- holdfast:todo ${task.replaceAll(/\s/g, ' ')}`;
 }
 
-/** Compares two schemas field by field, and also within nested objects. A change without one obvious statement becomes a gap. */
+/**
+ * Compares two schemas field by field, and also within nested objects. A change without one obvious statement becomes a gap.
+ *
+ * @param isDerived a model has code that can find another value for a missing field, so every backfill is a gap
+ */
 export function listRowChanges(
   keyspace: string,
   schemas: readonly [old: Shape, next: Shape],
   shapes: Shapes,
   answers: Answers,
+  isDerived: boolean,
 ): RowChanges {
   const changes: RowChanges = {
     moves: [],
@@ -102,10 +107,16 @@ export function listRowChanges(
       const old = findMember(a, source);
       const fill = (value: string): string =>
         `UPDATE ${table} SET ${field(path)} = ${value} WHERE ${field(path)} IS MISSING${within};`;
+      const store = (value: unknown): string =>
+        isDerived
+          ? formatGap(
+              `Unless code of the model derives ${subject(path)}, store its default: ${fill(formatValue(value))}`,
+            )
+          : fill(formatValue(value));
       // As in PostgreSQL, another default does not change the value of an existing row.
       const hasOtherDefault = shapes.changesDefault(a, source, shape);
       const oldDefault = hasOtherDefault ? old?.['default'] : undefined;
-      if (oldDefault !== undefined) changes.moves.push(fill(formatValue(oldDefault)));
+      if (oldDefault !== undefined) changes.moves.push(store(oldDefault));
       const gaps = changes.values.length;
       if (old !== undefined) compare(old, shape, path, [...oldParent, source]);
       const becomesRequired = isRequired.has(name) && !wasRequired.has(source);
@@ -116,7 +127,7 @@ export function listRowChanges(
       const value = keepsDefault ? oldDefault : shape['default'];
       // The default of an object would give a value to its fields too, and so hide the rows that their gaps have missed.
       if (value !== undefined && changes.values.length === gaps)
-        changes.defaults.push(fill(formatValue(value)));
+        (isDerived ? changes.values : changes.defaults).push(store(value));
       else changes.values.push(formatGap(`Give ${subject(path)} a value: ${fill('…')}`));
     }
   }

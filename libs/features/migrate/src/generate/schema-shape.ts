@@ -1,6 +1,7 @@
 import { parseVerbatimJson } from '@holdfast/json';
 import { FORMATS, KEYWORDS } from '@holdfast/schema';
 import { badRequest } from '@holdfast/wire';
+import { DERIVES_VALUES } from '../schema-comment.ts';
 
 /** The work of one comparison. A step compares two subschemas, and the conversion of one takes several. */
 const STEPS_MAX = 50_000;
@@ -303,6 +304,12 @@ export function findMember(
 export function hasRules(schema: string): boolean {
   const root = parseVerbatimJson(schema);
   return isMembers(root) && Object.entries(root).some(([keyword, value]) => isRule(keyword, value));
+}
+
+/** Whether a JSON Schema has the comment {@link DERIVES_VALUES}. */
+export function derivesValues(schema: string): boolean {
+  const root = parseVerbatimJson(schema);
+  return isMembers(root) && root['$comment'] === DERIVES_VALUES;
 }
 
 /** The first of these fields that a path of an expression names or enters. */

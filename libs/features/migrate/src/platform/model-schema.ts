@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { model as toCodec, type ModelSchema } from '@holdfast/client';
 import { badRequest } from '@holdfast/wire';
+import { DERIVES_VALUES } from '../schema-comment.ts';
 
 /** A schema of zod 4.2 or later, or of another library that implements Standard JSON Schema (https://standardschema.dev/json-schema). */
 export interface DeclaredModel {
@@ -61,13 +62,14 @@ export async function toJsonSchema(model: DeclaredModel): Promise<Record<string,
       zodSchema.def.type === 'pipe' && /"(?:properties|\$ref)":/.test(JSON.stringify(jsonSchema));
     const text = JSON.stringify(jsonSchema['default']);
     if (!defaults.has(zodSchema)) defaults.set(zodSchema, text);
-    else if (isPreprocessed || defaults.get(zodSchema) !== text) delete jsonSchema['default'];
+    else if (defaults.get(zodSchema) !== text) delete jsonSchema['default'];
   };
   const libraryOptions = standard.vendor === 'zod' ? { unrepresentable: 'any', override } : {};
   // Zod does not tell a generated default, such as an id or the time, from a constant. A migration must not give it to all rows.
   standard.jsonSchema.output({ target: 'draft-2020-12', libraryOptions });
   await sleep(TICK_MS);
-  return standard.jsonSchema.output({ target: 'draft-2020-12', libraryOptions });
+  const schema = standard.jsonSchema.output({ target: 'draft-2020-12', libraryOptions });
+  return isPreprocessed ? { ...schema, $comment: DERIVES_VALUES } : schema;
 }
 
 /** Removes the rules that would refuse a value of the codec, and takes defaults from what the model reads, which zod's annotations can miss. */

@@ -23,6 +23,10 @@ def to_json_schema(model: Any) -> Any:
     """
     base: Any = sys.modules["pydantic.json_schema"].GenerateJsonSchema
     core = sys.modules["pydantic_core"]
+    definitions = model.__pydantic_core_schema__.get("definitions", [])
+    serialized: list[Any] = []
+    configs: list[Any] = [None]
+    derives_values = False
 
     def decimal_schema(self: Any, schema: Any) -> Any:
         # SQL would not find a Decimal that another writer has stored as text.
@@ -90,10 +94,6 @@ def to_json_schema(model: Any) -> Any:
     def enum_schema(self: Any, schema: Any) -> Any:
         return {"type": "integer"} if issubclass(schema["cls"], Flag) else base.enum_schema(self, schema)
 
-    definitions = model.__pydantic_core_schema__.get("definitions", [])
-    serialized: list[Any] = []
-    configs: list[Any] = [None]
-    derives_values = False
     methods = (decimal_schema, default_schema, model_schema, enum_schema, generate_inner, field_is_required)
     # The mode overrides the one that a model chooses for its API.
     members = {"mode": "validation"} | {method.__name__: method for method in methods}

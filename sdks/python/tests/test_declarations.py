@@ -22,9 +22,11 @@ from pydantic import (
     AwareDatetime,
     BaseModel,
     BeforeValidator,
+    Discriminator,
     Field,
     PlainSerializer,
     SecretStr,
+    Tag,
     create_model,
     model_serializer,
     model_validator,
@@ -157,6 +159,36 @@ def test_has_only_the_defaults_that_the_model_reads(db: Client, name: str) -> No
     }
     assert schema["required"] == ["bound", "bio", "token", "fee", "secret"]
     assert "$comment" not in schema
+
+
+class Home(Address):
+    kind: Literal["home"] = "home"
+
+
+class Office(Address):
+    kind: Literal["office"] = "office"
+
+
+def test_requires_the_tags_of_a_union_so_that_rows_without_them_get_a_gap(db: Client, name: str) -> None:
+    class Tagged(BaseModel):
+        total: Decimal
+        address: Annotated[Home | Office, Field(discriminator="kind")] | None = None
+
+    records = f"{name}_records"
+    files = dict(db.migrations.compare({name: {"model": Order}}, {}, keyspace=records).files)
+    db.migrate(files, keyspace=records)
+    generated = db.migrations.compare({name: {"model": Tagged}}, files, keyspace=records).files
+    assert f"todo Convert the values of {name}.address " in generated[f"0002_change_{name}.sql"]
+
+
+def test_accepts_the_overlapping_alternatives_between_which_a_function_chooses(db: Client, name: str) -> None:
+    class Chosen(BaseModel):
+        address: Annotated[
+            Annotated[Address, Tag("plain")] | Annotated[Home, Tag("home")], Discriminator(lambda _: "plain")
+        ]
+
+    db.schemas.set(db.keyspaces.create(name).name, Chosen)
+    db.keyspace(name, Chosen).set("a", Chosen(address=Address(city="Bern")))
 
 
 class Checked(NextAddress):

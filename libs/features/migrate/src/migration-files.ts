@@ -116,7 +116,7 @@ function* parseFile(
   }
   if (todo !== undefined) return { steps: [], isOnRequest, todo };
   // An empty file would be recorded, and could then not get its statements any more.
-  if (statements.length === 0) throw badRequest(`${file} has no statement`);
+  if (statements.length === 0) throw badRequest(`${file} has no statement: add one, or delete the file`);
   const steps: Step[] = [];
   for (const statement of statements) {
     steps.push(parseStep(file, statement, read));

@@ -91,15 +91,37 @@ def to_json_schema(model: Any) -> Any:
         is_stored = not field.get("serialization_exclude") and not field.get("serialization_exclude_if")
         return (is_unknown and is_stored) or bool(base.field_is_required(self, field, total))
 
+    def tagged_union_schema(self: Any, schema: Any) -> Any:
+        # A function can choose between alternatives that overlap.
+        result = base.tagged_union_schema(self, schema)
+        return result if "discriminator" in result else {"anyOf": result["oneOf"]}
+
     def enum_schema(self: Any, schema: Any) -> Any:
         return {"type": "integer"} if issubclass(schema["cls"], Flag) else base.enum_schema(self, schema)
 
-    methods = (decimal_schema, default_schema, model_schema, enum_schema, generate_inner, field_is_required)
+    kinds = (decimal_schema, default_schema, model_schema, tagged_union_schema, enum_schema)
+    methods = (*kinds, generate_inner, field_is_required)
     # The mode overrides the one that a model chooses for its API.
     members = {"mode": "validation"} | {method.__name__: method for method in methods}
     generator = type("Generator", (base,), members)
     result = model.model_json_schema(schema_generator=generator)
+    _require_tags(result, result.get("$defs", {}))
     return result | {"$comment": _DERIVES_VALUES} if derives_values else result
+
+
+def _require_tags(part: Any, definitions: Any) -> None:
+    """Pydantic 2.14 describes a tag with a default as optional, but cannot read a document without it."""
+    if isinstance(part, dict) and isinstance(part.get("oneOf"), list) and "discriminator" in part:
+        tag, pending = part["discriminator"]["propertyName"], list(part["oneOf"])
+        while pending:
+            choice = pending.pop()
+            if "$ref" in choice:
+                pending.append(definitions[choice["$ref"].rpartition("/")[2]])
+            pending += choice.get("oneOf", []) + choice.get("anyOf", [])
+            if tag in choice.get("properties", ()) and tag not in choice.setdefault("required", []):
+                choice["required"].append(tag)
+    for inner in part.values() if isinstance(part, dict) else part if isinstance(part, list) else ():
+        _require_tags(inner, definitions)
 
 
 def _can_derive(schema: Any, described: Any) -> bool:

@@ -191,6 +191,17 @@ def test_accepts_the_overlapping_alternatives_between_which_a_function_chooses(d
     db.keyspace(name, Chosen).set("a", Chosen(address=Address(city="Bern")))
 
 
+def test_asks_before_it_stores_a_none_that_a_new_validator_would_replace(db: Client, name: str) -> None:
+    records = f"{name}_records"
+    old = create_model("User", nick=(str | None, None))
+    new = create_model("User", nick=(Annotated[str | None, BeforeValidator(str)], None))
+    files = dict(db.migrations.compare({name: {"model": old}}, {}, keyspace=records).files)
+    db.migrate(files, keyspace=records)
+    generated = db.migrations.compare({name: {"model": new}}, files, keyspace=records).files
+    [line] = generated[f"0002_change_{name}.sql"].splitlines()[1:]
+    assert line.startswith("-- holdfast:todo ")
+
+
 class Checked(NextAddress):
     @model_validator(mode="after")
     def derive(self) -> Self:

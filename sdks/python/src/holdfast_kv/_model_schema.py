@@ -82,6 +82,10 @@ def to_json_schema(model: Any) -> Any:
         if not schema["type"].endswith("-field"):
             return result
         result.pop("default", None)
+        if {"type": "null"} in result.get("anyOf", ()):
+            # A migration can store the None of an earlier model, which a validator may refuse or replace.
+            with_none = {"type": "default", "schema": schema["schema"], "default": None}
+            derives_values |= not find_default(self, with_none)
         default = {} if schema.get("serialization_exclude") else find_default(self, schema["schema"])
         # The form in which a serializer would store a default is unknown.
         return result if len(serialized) > before and default != {"default": None} else result | default

@@ -322,12 +322,13 @@ describe('defaults', () => {
 
   it('only suggests the backfills of a model whose code can derive values', () => {
     const next = {
-      ...object({ a: { default: 5 }, b: { default: 1 } }, []),
+      ...object({ a: { default: 5 }, b: { default: 1 }, c: { default: 'a\nb' } }, []),
       $comment: 'holdfast:derives-values',
     };
     expect(evolve(optional({ default: null }), next)[0].slice(1)).toEqual([
       expect.stringMatching(/^-- holdfast:todo .* SET a = NULL /),
       expect.stringMatching(/^-- holdfast:todo .* SET b = 1 /),
+      expect.stringMatching(/^-- holdfast:todo .* SET c = … /),
     ]);
   });
 

@@ -107,12 +107,15 @@ export function listRowChanges(
       const old = findMember(a, source);
       const fill = (value: string): string =>
         `UPDATE ${table} SET ${field(path)} = ${value} WHERE ${field(path)} IS MISSING${within};`;
-      const store = (value: unknown): string =>
-        isDerived
-          ? formatGap(
-              `Unless code of the model derives ${subject(path)}, store its default: ${fill(formatValue(value))}`,
-            )
-          : fill(formatValue(value));
+      const store = (value: unknown): string => {
+        const text = formatValue(value);
+        if (!isDerived) return fill(text);
+        // A gap is one line, in which other white space than spaces would be lost.
+        const suggestion = fill(/[^\S ]/.test(text) ? '…' : text);
+        return formatGap(
+          `Unless code of the model derives ${subject(path)}, store its default: ${suggestion}`,
+        );
+      };
       // As in PostgreSQL, another default does not change the value of an existing row.
       const hasOtherDefault = shapes.changesDefault(a, source, shape);
       const oldDefault = hasOtherDefault ? old?.['default'] : undefined;

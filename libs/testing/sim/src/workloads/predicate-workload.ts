@@ -27,6 +27,8 @@ const RECEIPT = 'yacht-receipt';
 const FLIGHT_STEPS = 8;
 const OLD_ROWS = 10;
 const BURST_MAX = 3;
+/** On a slow network, one attempt takes 400 ms. So a short deadline is only for every other step, and the rest have time for retries. */
+const PATIENT_DEADLINE_MS = 4_000;
 /** A snapshot can outlast the retention. */
 const EXPECTED: ReadonlySet<string> = new Set(['HF_CONFLICT', 'HF_COMPACTED']);
 
@@ -97,7 +99,7 @@ class PredicateWorker extends Worker<PredicateWorkload['history']> {
 
   /** @param isPatch only the log knows the entry of the row */
   async #book({ key, flight }: Booking, isPatch: boolean, hasReceipt: boolean): Promise<number> {
-    const options = { deadlineMs: this.pace.deadlineMs };
+    const options = { deadlineMs: Math.max(this.pace.deadlineMs, (this.steps % 2) * PATIENT_DEADLINE_MS) };
     if (isPatch) await this.#rows.set(key, {}, options);
     const taken = await this.client.transaction(async (tx) => {
       const count = 'SELECT COUNT(*) AS seat FROM default WHERE flight = $1 AND _key < $2';

@@ -292,7 +292,7 @@ class Draft {
     const [shapes, first, second] = [this.#shapes, this.#first, this.#second];
     const nothing: SchemaChange = { schemas: [], moved: [], lost: [] };
     /** The gap for the times that a version would compare as text, and so get other answers without an error. */
-    const warn = (model: string | undefined, running: string | undefined): readonly string[] => {
+    const listTimeGaps = (model: string | undefined, running: string | undefined): readonly string[] => {
       const isNext = model === next;
       const fields =
         isNext && this.answers.hasRenames ? [] : listUntypedTimes(keyspace, [model, running], shapes);
@@ -304,7 +304,10 @@ class Draft {
     if (next === undefined) {
       if (old === undefined) return nothing;
       this.answers.ask(`schema:${formatName(keyspace)}`);
-      first.expansions.push(...warn(old, next), `ALTER KEYSPACE ${formatName(keyspace)} DROP SCHEMA;`);
+      first.expansions.push(
+        ...listTimeGaps(old, next),
+        `ALTER KEYSPACE ${formatName(keyspace)} DROP SCHEMA;`,
+      );
       return { ...nothing, schemas: [old, undefined] };
     }
     const final = { keyspace, schema: parseVerbatimJson(next) };
@@ -316,7 +319,7 @@ class Draft {
     if (old === undefined) {
       const task = `Convert the rows of ${formatName(keyspace)} that its first schema does not accept, if there can be any.`;
       second.conversions.push(formatGap(task));
-      second.checks.push(...warn(next, old), final);
+      second.checks.push(...listTimeGaps(next, old), final);
       return { ...nothing, schemas: [undefined, undefined, next] };
     }
     const [a, b] = [shapes.parse(old), shapes.parse(next)];
@@ -337,7 +340,7 @@ class Draft {
       phase.values.push(...values.filter(isNew));
     }
     if (isWider) {
-      first.expansions.push(...warn(old, next), final);
+      first.expansions.push(...listTimeGaps(old, next), final);
       return { ...nothing, schemas: [old, next] };
     }
 
@@ -356,9 +359,9 @@ class Draft {
     const [expanded, complete] = [between, allowRemoved(b)].map((shape) => shapes.format(shape));
     const running = JSON.stringify(expanded);
     const oldModel = renamed.length === 0 ? old : JSON.stringify(shapes.format(withNewNames));
-    first.expansions.push(...warn(oldModel, running), { keyspace, schema: expanded });
+    first.expansions.push(...listTimeGaps(oldModel, running), { keyspace, schema: expanded });
     first.moves.push(...moves);
-    second.checks.push(...warn(next, running));
+    second.checks.push(...listTimeGaps(next, running));
     if (removals.length > 0 && conversions.length + values.length > 0)
       second.checks.push({ keyspace, schema: complete, suffix: '.complete' });
     (removals.length === 0 ? second.checks : second.removals).push(...removals, final);

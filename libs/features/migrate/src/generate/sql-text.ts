@@ -1,6 +1,7 @@
 import { parseIndexField, quoteName } from '@holdfast/index';
 import {
   bindCondition,
+  type CreateIndexStatement,
   LANGUAGE_WORDS,
   parseIndexStatement,
   toConditionError,
@@ -72,9 +73,7 @@ export function formatIndex(keyspace: string, index: IndexDeclaration): string {
 }
 
 /** Parses a result of {@link formatIndex}. */
-export function parseCreateIndex(
-  text: string,
-): ReturnType<typeof parseIndexStatement> & { readonly kind: 'create' } {
+export function parseCreateIndex(text: string): CreateIndexStatement {
   const index = parseIndexStatement(text);
   if (index?.kind !== 'create') throw new TypeError('the statement creates no index');
   return index;

@@ -26,12 +26,11 @@ export function toSentKeyspaces(declaration: Declaration): Promise<readonly Sent
     const { model, schema: given, indexes = {}, ...rest } = declared;
     if ('model' in declared && given !== undefined)
       throw badRequest(`${name}: declare a model or a schema, not both`);
+    const refuse = (error: unknown): never => {
+      throw badRequest(`${name}: its model has no JSON Schema: ${(error as Error).message}`);
+    };
     // A model that is undefined by mistake, as after a circular import, must not drop the schema.
-    const schema = await ('model' in declared ? toJsonSchema(model!) : Promise.resolve(given)).catch(
-      (error: unknown) => {
-        throw badRequest(`${name}: its model has no JSON Schema: ${(error as Error).message}`);
-      },
-    );
+    const schema = 'model' in declared ? await toJsonSchema(model!).catch(refuse) : given;
     return {
       ...rest,
       name,

@@ -4,11 +4,12 @@ import json
 import math
 import os
 import pty
+import re
 import secrets
 import shlex
 import subprocess
 import sys
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from enum import Enum
@@ -105,7 +106,7 @@ def test_has_the_schema_of_the_codec_and_backfills_defaults_in_its_form(db: Clie
     ]
 
 
-def test_another_default_does_not_change_the_existing_rows(db: Client, name: str) -> None:
+def test_the_suggested_statements_keep_the_old_defaults(db: Client, name: str) -> None:
     class Options(BaseModel):
         labels: set[str] = set("abcdefgh")
 
@@ -122,7 +123,7 @@ def test_another_default_does_not_change_the_existing_rows(db: Client, name: str
     files: dict[str, str] = {}
     for model in (Old, New):
         generated = db.migrations.compare({name: {"model": model}}, files, keyspace=records).files
-        files.update(generated)
+        files |= {file: re.sub(r"-- holdfast:todo .*?: ", "", text) for file, text in generated.items()}
         db.migrate(files, keyspace=records, on_request=True)
         if model is Old:
             db.keyspace(name).set("a", {})
@@ -198,8 +199,8 @@ def test_asks_before_it_stores_a_none_that_a_new_validator_would_replace(db: Cli
     files = dict(db.migrations.compare({name: {"model": old}}, {}, keyspace=records).files)
     db.migrate(files, keyspace=records)
     generated = db.migrations.compare({name: {"model": new}}, files, keyspace=records).files
-    [line] = generated[f"0002_change_{name}.sql"].splitlines()[1:]
-    assert line.startswith("-- holdfast:todo ")
+    lines = generated[f"0002_change_{name}.sql"].splitlines()[1:]
+    assert {line.split()[1] for line in lines} == {"holdfast:todo"}
 
 
 class Checked(NextAddress):
@@ -247,6 +248,23 @@ def test_an_unknown_default_is_a_gap_and_a_serializer_decides_the_type(db: Clien
 def test_refuses_a_malformed_declaration(db: Client, declared: Any) -> None:
     with fails("HF_BAD_REQUEST"):
         db.migrations.compare({"users": declared}, {})
+
+
+def test_names_a_model_that_pydantic_cannot_describe(db: Client, name: str) -> None:
+    class Hook(BaseModel):
+        call: Callable[[], None]
+
+    with fails("HF_BAD_REQUEST") as caught:
+        db.migrations.compare({name: {"model": Hook}}, {})
+    assert "Hook has no JSON Schema" in str(caught.value)
+
+
+def test_keeps_the_order_that_a_serializer_gives_to_a_set(db: Client, name: str) -> None:
+    class Sizes(BaseModel):
+        sizes: Annotated[set[int], PlainSerializer(lambda own: sorted(own), when_used="json")]
+
+    db.keyspace(db.keyspaces.create(name).name, Sizes).set("a", Sizes(sizes={10, 2}))
+    assert [row.value for row in db.keyspace(name).scan()] == [{"sizes": [2, 10]}]
 
 
 def test_refuses_a_model_whose_serializer_hides_its_fields(db: Client, name: str) -> None:

@@ -7,8 +7,9 @@ from enum import Flag
 from typing import Any
 
 from ._codecs import snapshot
+from ._errors import bad_request
 from ._model_fields import find_difference, is_generating
-from ._models import dump
+from ._models import SetElements, dump
 from ._updates import has_model_code
 
 _DERIVES_VALUES = "holdfast:derives-values"
@@ -20,12 +21,15 @@ def to_json_schema(model: Any) -> Any:
 
     Migrations store its defaults. So it has only the constants that the model reads back, in the form in
     which a write would store them. A field with another default is required.
+
+    Raises `HF_BAD_REQUEST` if pydantic cannot describe the model.
     """
     base: Any = sys.modules["pydantic.json_schema"].GenerateJsonSchema
     core = sys.modules["pydantic_core"]
     definitions = model.__pydantic_core_schema__.get("definitions", [])
     serialized: list[Any] = []
     configs: list[Any] = [None]
+    fields: dict[int, Any] = {}
     derives_values = False
 
     def decimal_schema(self: Any, schema: Any) -> Any:
@@ -65,6 +69,10 @@ def to_json_schema(model: Any) -> Any:
             configs.pop()
 
     def generate_inner(self: Any, schema: Any) -> Any:
+        # `field_is_required` has described this field already, and its answer must fit the result.
+        return fields.pop(id(schema)) if id(schema) in fields else describe(self, schema)
+
+    def describe(self: Any, schema: Any) -> Any:
         nonlocal derives_values
         before = len(serialized)
         try:
@@ -82,16 +90,13 @@ def to_json_schema(model: Any) -> Any:
         if not schema["type"].endswith("-field"):
             return result
         result.pop("default", None)
-        if {"type": "null"} in result.get("anyOf", ()):
-            # A migration can store the None of an earlier model, which a validator may refuse or replace.
-            with_none = {"type": "default", "schema": schema["schema"], "default": None}
-            derives_values |= not find_default(self, with_none)
         default = {} if schema.get("serialization_exclude") else find_default(self, schema["schema"])
         # The form in which a serializer would store a default is unknown.
         return result if len(serialized) > before and default != {"default": None} else result | default
 
     def field_is_required(self: Any, field: Any, total: bool) -> bool:
-        is_unknown = has_default(field["schema"]) and "default" not in self.generate_inner(field)
+        fields[id(field)] = described = describe(self, field)
+        is_unknown = has_default(field["schema"]) and "default" not in described
         is_stored = not field.get("serialization_exclude") and not field.get("serialization_exclude_if")
         return (is_unknown and is_stored) or bool(base.field_is_required(self, field, total))
 
@@ -108,7 +113,10 @@ def to_json_schema(model: Any) -> Any:
     # The mode overrides the one that a model chooses for its API.
     members = {"mode": "validation"} | {method.__name__: method for method in methods}
     generator = type("Generator", (base,), members)
-    result = model.model_json_schema(schema_generator=generator)
+    try:
+        result = model.model_json_schema(schema_generator=generator)
+    except Exception as error:
+        raise bad_request(f"the model {model.__name__} has no JSON Schema: {error!r}") from error
     _require_tags(result, result.get("$defs", {}))
     return result | {"$comment": _DERIVES_VALUES} if derives_values else result
 
@@ -144,7 +152,7 @@ def _to_stored(value: Any, convert: Any) -> Any:
         return dict(zip(names, (_to_stored(part, convert) for part in value.values()), strict=True))
     if isinstance(value, list | tuple | set | frozenset):
         elements = [_to_stored(element, convert) for element in value]
-        return sorted(elements, key=str) if isinstance(value, set | frozenset) else elements
+        return sorted(elements, key=str) if isinstance(value, set | frozenset | SetElements) else elements
     if value is None or isinstance(value, int | float | Decimal) or type(value) is str:
         return value
     try:

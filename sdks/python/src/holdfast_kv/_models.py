@@ -61,6 +61,10 @@ def _parse_duration(text: str) -> timedelta:
     return -length if match[1] else length
 
 
+class SetElements(list[Any]):
+    """The array for a set within a pydantic model. Its order can differ between processes."""
+
+
 def dump(value: Any) -> Any:
     """Converts the outermost level of a value that is not of a JSON type."""
     if isinstance(value, datetime):
@@ -105,9 +109,8 @@ def _restore(written: Any, original: Any) -> Any:
     if isinstance(written, dict) and isinstance(original, Mapping) and len(written) == len(original):
         return dict(zip(written, map(_restore, written.values(), original.values()), strict=True))
     if isinstance(written, list) and isinstance(original, Collection) and len(written) == len(original):
-        # The order of a set differs between processes, and so would the default in a schema.
-        elements = list(map(_restore, written, original))
-        return sorted(elements, key=str) if isinstance(original, set | frozenset) else elements
+        kind = SetElements if isinstance(original, set | frozenset) else list
+        return kind(map(_restore, written, original))
     if isinstance(original, Decimal | datetime) and isinstance(written, str):
         with suppress(ValueError, ArithmeticError):
             if isinstance(original, Decimal):

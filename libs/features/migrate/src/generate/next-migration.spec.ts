@@ -284,6 +284,8 @@ describe('conversions', () => {
 describe('defaults', () => {
   const NULLABLE = { anyOf: [INTEGER, { type: 'null' }] };
   const optional = (a: object): object => object({ a }, []);
+  const suggestOld = (value: string): string =>
+    `-- holdfast:todo The default of users.a changes. To keep the old one in the rows without that field, if the new model accepts it: UPDATE users SET a = ${value} WHERE a IS MISSING;`;
 
   it('leaves a gap for an object whose default would hide the gap of its field', () => {
     const old = object({ city: TEXT, addr: object({ zip: TEXT }) }, ['city']);
@@ -294,30 +296,41 @@ describe('defaults', () => {
     ]);
   });
 
-  it('stores the old one of an optional field, so that no row changes its value', () => {
+  it('only suggests to store the old one, which the new model has never read', () => {
     const [old, next] = [null, 10].map((value) => optional({ ...NULLABLE, default: value }));
+    const fill = 'UPDATE users SET a = 10 WHERE a IS MISSING;';
     expect(evolve(old, next)).toEqual([
-      [setSchema(2), 'UPDATE users SET a = NULL WHERE a IS MISSING;'],
-      [ON_REQUEST, setSchema(3)],
+      [setSchema(2), suggestOld('NULL'), fill],
+      [ON_REQUEST, fill, setSchema(3)],
     ]);
   });
 
-  it('stores the old one before a conversion, and before the moves within it', () => {
-    expect(evolve(optional({ ...NULLABLE, default: null }), optional({ ...INTEGER, default: 3 }))[0]).toEqual(
-      [setSchema(2), 'UPDATE users SET a = NULL WHERE a IS MISSING;', GAP],
-    );
+  it('does not give a missing object the defaults of its new fields in place of its own', () => {
+    const old = optional({ ...object({}), default: {} });
+    const next = optional({ ...object({ n: { default: 100 } }, []), default: { n: 5 } });
+    expect(evolve(old, next)[0].slice(1)).toEqual([
+      suggestOld('{}'),
+      "UPDATE users SET a.n = 100 WHERE a.n IS MISSING AND TYPE(a) = 'object';",
+      "UPDATE users SET a = {'n': 5} WHERE a IS MISSING;",
+    ]);
+  });
+
+  it('suggests the old one before a conversion, and before the moves within it', () => {
+    expect(
+      evolve(optional({ ...NULLABLE, default: null }), optional({ ...INTEGER, default: 3 }))[0].slice(1, 3),
+    ).toEqual([suggestOld('NULL'), GAP]);
     const [old, next] = ['x', 'y'].map((name) =>
       optional({ ...object({ [name]: TEXT }), default: { [name]: '' } }),
     );
-    expect(evolve(old, next, { rename: { 'users.a.x': 'y' } })[0].slice(2)).toEqual([
-      "UPDATE users SET a = {'x': ''} WHERE a IS MISSING;",
+    expect(evolve(old, next, { rename: { 'users.a.x': 'y' } })[0].slice(2, 4)).toEqual([
+      suggestOld("{'x': ''}"),
       'UPDATE users SET a.y = a.x REMOVE a.x WHERE a.x IS NOT MISSING;',
     ]);
   });
 
-  it('stores the old one of a field that becomes required', () => {
+  it('suggests the old one of a field that becomes required', () => {
     const [old, next] = [optional({ default: 1 }), object({ a: { default: 2 } })];
-    expect(evolve(old, next)[0][1]).toBe('UPDATE users SET a = 1 WHERE a IS MISSING;');
+    expect(evolve(old, next)[0][1]).toEqual(suggestOld('1'));
   });
 
   it('only suggests the backfills of a model whose code can derive values', () => {
@@ -326,17 +339,17 @@ describe('defaults', () => {
       $comment: 'holdfast:derives-values',
     };
     expect(evolve(optional({ default: null }), next)[0].slice(1)).toEqual([
-      expect.stringMatching(/^-- holdfast:todo .* SET a = NULL /),
+      suggestOld('NULL'),
+      expect.stringMatching(/^-- holdfast:todo .* SET a = 5 /),
       expect.stringMatching(/^-- holdfast:todo .* SET b = 1 /),
       expect.stringMatching(/^-- holdfast:todo .* SET c = … /),
     ]);
   });
 
-  it('needs no gap for a field that loses it', () => {
-    const fill = 'UPDATE users SET a = 1 WHERE a IS MISSING;';
+  it('leaves gaps for a field that loses it', () => {
     expect(evolve(optional({ ...INTEGER, default: 1 }), object({ a: INTEGER }))).toEqual([
-      [setSchema(2), fill],
-      [ON_REQUEST, fill, setSchema(3)],
+      [setSchema(2), suggestOld('1'), GAP],
+      [ON_REQUEST, GAP, setSchema(3)],
     ]);
   });
 

@@ -335,9 +335,8 @@ class Draft {
     for (const phase of this.answers.hasRenames ? [first] : [first, second]) {
       // The only gaps of a wider schema can be those of recursive parts, which the comparison of the whole has cleared.
       if (!isWider) phase.conversions.push(...conversions);
-      const isNew = (line: string): boolean => phase === second || !moves.includes(line);
-      phase.defaults.push(...defaults.filter(isNew));
-      phase.values.push(...values.filter(isNew));
+      phase.defaults.push(...defaults);
+      phase.values.push(...values);
     }
     if (isWider) {
       first.expansions.push(...listTimeGaps(old, next), final);

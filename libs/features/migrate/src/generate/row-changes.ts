@@ -15,7 +15,7 @@ interface Rename {
 
 /** The statements that bring rows from one schema to another. */
 export interface RowChanges {
-  /** They store the defaults that the old model reads, and rename fields. They are not repeated. */
+  /** The gaps for old defaults, and the renames of fields. They are not repeated. */
   readonly moves: string[];
   /** The gaps for values of another type. */
   readonly conversions: string[];
@@ -107,31 +107,32 @@ export function listRowChanges(
       const old = findMember(a, source);
       const fill = (value: string): string =>
         `UPDATE ${table} SET ${field(path)} = ${value} WHERE ${field(path)} IS MISSING${within};`;
-      const store = (value: unknown): string => {
+      const suggest = (task: string, value: unknown): string => {
         const text = formatValue(value);
-        if (!isDerived) return fill(text);
         // A gap is one line, in which other white space than spaces would be lost.
-        const suggestion = fill(/[^\S ]/.test(text) ? '…' : text);
-        return formatGap(
-          `Unless code of the model derives ${subject(path)}, store its default: ${suggestion}`,
-        );
+        return formatGap(`${task}: ${fill(/[^\S ]/.test(text) ? '…' : text)}`);
       };
-      // As in PostgreSQL, another default does not change the value of an existing row.
       const hasOtherDefault = shapes.changesDefault(a, source, shape);
-      const oldDefault = hasOtherDefault ? old?.['default'] : undefined;
-      if (oldDefault !== undefined) changes.moves.push(store(oldDefault));
+      // Nothing shows that the new model reads the old default, or reads it as the same value.
+      if (hasOtherDefault && old?.['default'] !== undefined) {
+        const task = `The default of ${subject(path)} changes. To keep the old one in the rows without that field, if the new model accepts it`;
+        changes.moves.push(suggest(task, old['default']));
+      }
       const gaps = changes.values.length;
       if (old !== undefined) compare(old, shape, path, [...oldParent, source]);
       const becomesRequired = isRequired.has(name) && !wasRequired.has(source);
+      const value = shape['default'];
       // A query does not know the defaults of a model, so it would overlook the rows without an optional field.
-      const isFirstDefault = added.has(name) || (hasOtherDefault && oldDefault === undefined);
-      if (!becomesRequired && !(isFirstDefault && (shape['default'] ?? null) !== null)) continue;
-      const keepsDefault = !('default' in shape) && old !== undefined && shapes.includes(shape, old);
-      const value = keepsDefault ? oldDefault : shape['default'];
+      const hasNewDefault = (added.has(name) || hasOtherDefault) && (value ?? null) !== null;
+      if (!becomesRequired && !hasNewDefault) continue;
       // The default of an object would give a value to its fields too, and so hide the rows that their gaps have missed.
-      if (value !== undefined && changes.values.length === gaps)
-        (isDerived ? changes.values : changes.defaults).push(store(value));
-      else changes.values.push(formatGap(`Give ${subject(path)} a value: ${fill('…')}`));
+      if (value === undefined || changes.values.length > gaps)
+        changes.values.push(formatGap(`Give ${subject(path)} a value: ${fill('…')}`));
+      else if (isDerived)
+        changes.values.push(
+          suggest(`Unless code of the model derives ${subject(path)}, store its default`, value),
+        );
+      else changes.defaults.push(fill(formatValue(value)));
     }
   }
 

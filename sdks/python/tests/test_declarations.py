@@ -14,7 +14,7 @@ from datetime import UTC, datetime, timedelta
 from decimal import Decimal
 from enum import Enum
 from pathlib import Path
-from typing import Annotated, Any, Literal, Self
+from typing import Annotated, Any, Literal, NamedTuple, Self
 
 import pytest
 from pydantic import (
@@ -162,6 +162,17 @@ def test_has_only_the_defaults_that_the_model_reads(db: Client, name: str) -> No
     assert "$comment" not in schema
 
 
+def test_requires_all_elements_of_a_named_tuple(db: Client, name: str) -> None:
+    class Size(NamedTuple):
+        width: int
+        height: int = 1
+
+    db.schemas.set(db.keyspaces.create(name).name, create_model("Box", size=(Size, ...)))
+    db.keyspace(name).set("a", {"size": [2, 1]})
+    with fails("HF_SCHEMA_VIOLATION"):
+        db.keyspace(name).set("a", {"size": [2]})
+
+
 class Home(Address):
     kind: Literal["home"] = "home"
 
@@ -199,7 +210,7 @@ def test_asks_before_it_stores_a_none_that_a_new_validator_would_replace(db: Cli
     files = dict(db.migrations.compare({name: {"model": old}}, {}, keyspace=records).files)
     db.migrate(files, keyspace=records)
     generated = db.migrations.compare({name: {"model": new}}, files, keyspace=records).files
-    lines = generated[f"0002_change_{name}.sql"].splitlines()[1:]
+    lines = generated[f"0002_change_{name}.sql"].splitlines()[2:]
     assert {line.split()[1] for line in lines} == {"holdfast:todo"}
 
 
@@ -221,7 +232,7 @@ def test_asks_before_it_stores_a_default_that_code_could_replace(db: Client, nam
             db.migrate(files, keyspace=f"{name}_records")
         declaration: Declaration = {name: {"model": create_model("User", address=(address, ...))}}
         files.update(db.migrations.compare(declaration, files, keyspace=f"{name}_records").files)
-    [line] = files[f"0002_change_{name}.sql"].splitlines()[1:]
+    [line] = files[f"0002_change_{name}.sql"].splitlines()[2:]
     assert line.startswith("-- holdfast:todo ")
     assert "SET address.country = 'CH'" in line
 
@@ -236,7 +247,7 @@ def test_an_unknown_default_is_a_gap_and_a_serializer_decides_the_type(db: Clien
     files = dict(db.migrations.compare({name: {"model": Order}}, {}, keyspace=records).files)
     db.migrate(files, keyspace=records)
     generated = db.migrations.compare({name: {"model": Paid}}, files, keyspace=records).files
-    lines = generated[f"0002_change_{name}.sql"].splitlines()[1:]
+    lines = generated[f"0002_change_{name}.sql"].splitlines()[2:]
     assert [line.split(":")[1] for line in lines] == [
         f"todo Give {name}.{field} a value" for field in ("token", "paid")
     ]

@@ -201,6 +201,8 @@ async function evolve(seed: number): Promise<void> {
     const finish = (): Promise<number> => migrate(db, files, { ...options, onRequest: true });
     if (rename.length === 0) {
       await whileWriting(current, start());
+      // No writer touches the first row, so the running version must read it as before.
+      expect((await open(current).get('row-0'))?.value).toEqual(toModel(current).parse(rows[0].value));
       for (let i = 0; i < 2 * ROWS; i++) await write(choose([current, next]));
       await whileWriting(next, finish());
     } else {

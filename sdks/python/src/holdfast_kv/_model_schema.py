@@ -117,12 +117,16 @@ def to_json_schema(model: Any) -> Any:
         result = model.model_json_schema(schema_generator=generator)
     except Exception as error:
         raise bad_request(f"the model {model.__name__} has no JSON Schema: {error!r}") from error
-    _require_tags(result, result.get("$defs", {}))
+    _require_parts(result, result.get("$defs", {}))
     return result | {"$comment": _DERIVES_VALUES} if derives_values else result
 
 
-def _require_tags(part: Any, definitions: Any) -> None:
-    """Pydantic 2.14 describes a tag with a default as optional, but cannot read a document without it."""
+def _require_parts(part: Any, definitions: Any) -> None:
+    """Requires the elements of named tuples and the tags of unions, although they have defaults."""
+    # The schema lacks the default of an element, so no migration would notice its change.
+    if isinstance(part, dict) and isinstance(part.get("prefixItems"), list) and "maxItems" in part:
+        part["minItems"] = len(part["prefixItems"])
+    # Pydantic 2.14 describes a tag with a default as optional, but cannot read a document without it.
     if isinstance(part, dict) and isinstance(part.get("oneOf"), list) and "discriminator" in part:
         tag, pending = part["discriminator"]["propertyName"], list(part["oneOf"])
         while pending:
@@ -133,7 +137,7 @@ def _require_tags(part: Any, definitions: Any) -> None:
             if tag in choice.get("properties", ()) and tag not in choice.setdefault("required", []):
                 choice["required"].append(tag)
     for inner in part.values() if isinstance(part, dict) else part if isinstance(part, list) else ():
-        _require_tags(inner, definitions)
+        _require_parts(inner, definitions)
 
 
 def _can_derive(schema: Any, described: Any) -> bool:

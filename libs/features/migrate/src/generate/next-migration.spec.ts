@@ -298,20 +298,19 @@ describe('defaults', () => {
 
   it('only suggests to store the old one, which the new model has never read', () => {
     const [old, next] = [null, 10].map((value) => optional({ ...NULLABLE, default: value }));
-    const fill = 'UPDATE users SET a = 10 WHERE a IS MISSING;';
     expect(evolve(old, next)).toEqual([
-      [setSchema(2), suggestOld('NULL'), fill],
-      [ON_REQUEST, fill, setSchema(3)],
+      [setSchema(2), suggestOld('NULL')],
+      [ON_REQUEST, 'UPDATE users SET a = 10 WHERE a IS MISSING;', setSchema(3)],
     ]);
   });
 
   it('does not give a missing object the defaults of its new fields in place of its own', () => {
     const old = optional({ ...object({}), default: {} });
     const next = optional({ ...object({ n: { default: 100 } }, []), default: { n: 5 } });
-    expect(evolve(old, next)[0].slice(1)).toEqual([
-      suggestOld('{}'),
-      "UPDATE users SET a.n = 100 WHERE a.n IS MISSING AND TYPE(a) = 'object';",
-      "UPDATE users SET a = {'n': 5} WHERE a IS MISSING;",
+    const fill = "UPDATE users SET a.n = 100 WHERE a.n IS MISSING AND TYPE(a) = 'object';";
+    expect(evolve(old, next)).toEqual([
+      [setSchema(2), suggestOld('{}'), fill],
+      [ON_REQUEST, fill, "UPDATE users SET a = {'n': 5} WHERE a IS MISSING;", setSchema(3)],
     ]);
   });
 
@@ -339,9 +338,8 @@ describe('defaults', () => {
       $comment: 'holdfast:derives-values',
     };
     expect(evolve(optional({ default: null }), next)[0].slice(1)).toEqual([
-      suggestOld('NULL'),
-      expect.stringMatching(/^-- holdfast:todo .* SET a = 5 /),
-      expect.stringMatching(/^-- holdfast:todo .* SET b = 1 /),
+      expect.stringMatching(/^-- holdfast:todo .* derives users.a, .* SET a = NULL /),
+      expect.stringMatching(/^-- holdfast:todo .* derives users.b, .* SET b = 1 /),
       expect.stringMatching(/^-- holdfast:todo .* SET c = … /),
     ]);
   });
@@ -353,11 +351,31 @@ describe('defaults', () => {
     ]);
   });
 
-  it('stores the first one of an optional field', () => {
-    expect(evolve(optional(INTEGER), optional({ ...INTEGER, default: 1 }))[0]).toEqual([
-      setSchema(2),
-      'UPDATE users SET a = 1 WHERE a IS MISSING;',
+  it.each([
+    ['stays optional', optional({ ...INTEGER, default: 1 }), '1'],
+    ['becomes required', object({ a: { ...NULLABLE, default: null } }), 'NULL'],
+  ])('does not change what the old version reads in a field that %s', (_, next, value) => {
+    expect(evolve(optional(INTEGER), next)).toEqual([
+      [setSchema(2)],
+      [ON_REQUEST, `UPDATE users SET a = ${value} WHERE a IS MISSING;`, setSchema(3)],
     ]);
+  });
+
+  it('backfills a new field at once, unless the rule for unknown fields could refuse it', () => {
+    const next = object({ a: { ...TEXT, default: '' } });
+    const backfills = (additionalProperties: unknown): boolean =>
+      evolve({ ...object({}), additionalProperties }, next)[0].some((line) => line.startsWith('UPDATE'));
+    expect([true, false, TEXT, INTEGER].map(backfills)).toEqual([true, true, true, false]);
+  });
+
+  it('warns that the old version reads the results of the gaps for values', () => {
+    const warns = (next: object): boolean[] =>
+      Object.entries(change(withSchema(optional(INTEGER)), withSchema(next)).files)
+        .filter(([name]) => name.endsWith('.sql'))
+        .map(([, text]) => text.includes('that it can read'));
+    expect(warns(optional(TEXT))).toEqual([true, false]);
+    expect(warns(object({ a: INTEGER }))).toEqual([true, false]);
+    expect(warns(object({ a: { ...INTEGER, default: 1 } }))).toEqual([false, false]);
   });
 
   it('leaves a gap for a changed one within an array', () => {

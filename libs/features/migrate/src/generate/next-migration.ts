@@ -27,6 +27,8 @@ import { formatName, formatSubject, formatValue, listIndexPaths } from './sql-te
 const LIMITS: readonly SettingName[] = ['key_bytes_max', 'value_bytes_max', 'quota_bytes'];
 /** The most fields that one gap names. */
 const LISTED_MAX = 20;
+const GAPS_HEADING =
+  '-- The previous version of the application still runs during this migration, so store only values that it can read.';
 const SECOND_HEADING = `-- holdfast:on-request
 -- Apply this migration when no instance of the previous version of the application runs any more.`;
 
@@ -270,14 +272,15 @@ class Draft {
   }
 
   toFiles(name: string): Record<string, string> {
-    const [held, heading] = this.answers.hasRenames
-      ? [this.#first, RENAME_HEADING]
-      : [this.#second, SECOND_HEADING];
+    const hasGaps = this.#first.conversions.length + this.#first.values.length > 0;
+    const [first, second] = this.answers.hasRenames
+      ? [[RENAME_HEADING], []]
+      : [hasGaps ? [GAPS_HEADING] : [], [SECOND_HEADING]];
     const phases = [this.#first, this.#second].filter(({ lines }) => lines.length > 0);
     const files = phases.flatMap((phase, i) => {
       const number = String(Number(this.#lastNumber) + 1 + i).padStart(this.#lastNumber.length, '0');
       return Object.entries(
-        phase.toFiles(number, i === 0 ? name : `finish_${name}`, phase === held ? [heading] : []),
+        phase.toFiles(number, i === 0 ? name : `finish_${name}`, phase === this.#first ? first : second),
       );
     });
     return Object.fromEntries(files);
@@ -323,7 +326,7 @@ class Draft {
       return { ...nothing, schemas: [undefined, undefined, next] };
     }
     const [a, b] = [shapes.parse(old), shapes.parse(next)];
-    const { moves, conversions, defaults, values, removals, removed, renamed } = listRowChanges(
+    const { moves, conversions, defaults, values, deferred, removals, removed, renamed } = listRowChanges(
       keyspace,
       [a, b],
       shapes,
@@ -335,8 +338,10 @@ class Draft {
     for (const phase of this.answers.hasRenames ? [first] : [first, second]) {
       // The only gaps of a wider schema can be those of recursive parts, which the comparison of the whole has cleared.
       if (!isWider) phase.conversions.push(...conversions);
-      phase.defaults.push(...defaults);
-      phase.values.push(...values);
+      const isDue = (line: string): boolean =>
+        phase === second || this.answers.hasRenames || !deferred.has(line);
+      phase.defaults.push(...defaults.filter(isDue));
+      phase.values.push(...values.filter(isDue));
     }
     if (isWider) {
       first.expansions.push(...listTimeGaps(old, next), final);

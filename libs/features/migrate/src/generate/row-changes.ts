@@ -19,10 +19,12 @@ export interface RowChanges {
   readonly moves: string[];
   /** The gaps for values of another type. */
   readonly conversions: string[];
-  /** They can run while both versions of the application write, and can be repeated. */
+  /** They can run while the application writes, and can be repeated. */
   readonly defaults: string[];
   /** The gaps for fields without a default that can be trusted. */
   readonly values: string[];
+  /** Those of the defaults and values that would change what the old version reads, and that the new version can do without. */
+  readonly deferred: Set<string>;
   /** They run when the old version has stopped. */
   readonly removals: string[];
   /** The fields that the removals are for, with their rules. */
@@ -53,6 +55,7 @@ export function listRowChanges(
     conversions: [],
     defaults: [],
     values: [],
+    deferred: new Set(),
     removals: [],
     removed: [],
     renamed: [],
@@ -109,8 +112,9 @@ export function listRowChanges(
         `UPDATE ${table} SET ${field(path)} = ${value} WHERE ${field(path)} IS MISSING${within};`;
       const suggest = (task: string, value: unknown): string => {
         const text = formatValue(value);
+        const caveat = isDerived ? `If code of a model derives ${subject(path)}, store its result. ` : '';
         // A gap is one line, in which other white space than spaces would be lost.
-        return formatGap(`${task}: ${fill(/[^\S ]/.test(text) ? '…' : text)}`);
+        return formatGap(`${caveat}${task}: ${fill(/[^\S ]/.test(text) ? '…' : text)}`);
       };
       const hasOtherDefault = shapes.changesDefault(a, source, shape);
       // Nothing shows that the new model reads the old default, or reads it as the same value.
@@ -126,13 +130,14 @@ export function listRowChanges(
       const hasNewDefault = (added.has(name) || hasOtherDefault) && (value ?? null) !== null;
       if (!becomesRequired && !hasNewDefault) continue;
       // The default of an object would give a value to its fields too, and so hide the rows that their gaps have missed.
-      if (value === undefined || changes.values.length > gaps)
+      if (value === undefined || changes.values.length > gaps) {
         changes.values.push(formatGap(`Give ${subject(path)} a value: ${fill('…')}`));
-      else if (isDerived)
-        changes.values.push(
-          suggest(`Unless code of the model derives ${subject(path)}, store its default`, value),
-        );
-      else changes.defaults.push(fill(formatValue(value)));
+        continue;
+      }
+      const line = isDerived ? suggest('Otherwise, store the default', value) : fill(formatValue(value));
+      (isDerived ? changes.values : changes.defaults).push(line);
+      // A model can also have a rule for the fields that it does not name.
+      if (!added.has(name) || (old !== undefined && !shapes.includes(old, shape))) changes.deferred.add(line);
     }
   }
 

@@ -173,6 +173,24 @@ def test_requires_all_elements_of_a_named_tuple(db: Client, name: str) -> None:
         db.keyspace(name).set("a", {"size": [2]})
 
 
+@pytest.mark.parametrize(
+    ("old", "new"),
+    [
+        (NamedTuple("At", [("lat", int), ("lon", int)]), NamedTuple("At", [("lon", int), ("lat", int)])),
+        (Address, NextAddress | Address),
+        (dict[str, str], create_model("Look", theme=(str, "light"))),
+    ],
+)
+def test_has_a_gap_for_values_that_are_read_differently(db: Client, name: str, old: Any, new: Any) -> None:
+    files: dict[str, str] = {}
+    for kind in (old, new):
+        if files:
+            db.migrate(files, keyspace=f"{name}_records")
+        declaration: Declaration = {name: {"model": create_model("User", a=(kind, ...))}}
+        files.update(db.migrations.compare(declaration, files, keyspace=f"{name}_records").files)
+    assert f"todo Convert the values of {name}.a " in files[f"0002_change_{name}.sql"]
+
+
 class Home(Address):
     kind: Literal["home"] = "home"
 

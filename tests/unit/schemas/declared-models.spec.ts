@@ -73,6 +73,12 @@ it.each<[string, z.ZodType]>([
   });
 });
 
+it('requires a field that accepts undefined, if its object still needs the key', async () => {
+  const own = z.object({ a: z.unknown(), b: z.any(), c: z.any().optional(), d: z.int().optional() });
+  const refined = own.refine(({ d }) => d !== undefined, { path: ['d'] });
+  for (const one of [own, refined]) expect(await toJsonSchema(one)).toMatchObject({ required: ['a', 'b'] });
+});
+
 it('says so if code gets an object before its fields do', async () => {
   const Inner = z.object({
     status: z.string().default('open'),

@@ -108,8 +108,15 @@ def to_json_schema(model: Any) -> Any:
     def enum_schema(self: Any, schema: Any) -> Any:
         return {"type": "integer"} if issubclass(schema["cls"], Flag) else base.enum_schema(self, schema)
 
+    def named_tuple_schema(self: Any, schema: Any) -> Any:
+        return _name_elements(base.named_tuple_schema(self, schema), schema["fields"])
+
+    def p_arguments_schema(self: Any, arguments: Any, rest: Any) -> Any:
+        # Older versions of pydantic describe a named tuple as a call.
+        return _name_elements(base.p_arguments_schema(self, arguments, rest), arguments)
+
     kinds = (decimal_schema, default_schema, model_schema, tagged_union_schema, enum_schema)
-    methods = (*kinds, generate_inner, field_is_required)
+    methods = (*kinds, named_tuple_schema, p_arguments_schema, generate_inner, field_is_required)
     # The mode overrides the one that a model chooses for its API.
     members = {"mode": "validation"} | {method.__name__: method for method in methods}
     generator = type("Generator", (base,), members)
@@ -117,16 +124,18 @@ def to_json_schema(model: Any) -> Any:
         result = model.model_json_schema(schema_generator=generator)
     except Exception as error:
         raise bad_request(f"the model {model.__name__} has no JSON Schema: {error!r}") from error
-    _require_parts(result, result.get("$defs", {}))
+    _require_tags(result, result.get("$defs", {}))
     return result | {"$comment": _DERIVES_VALUES} if derives_values else result
 
 
-def _require_parts(part: Any, definitions: Any) -> None:
-    """Requires the elements of named tuples and the tags of unions, although they have defaults."""
-    # The schema lacks the default of an element, so no migration would notice its change.
-    if isinstance(part, dict) and isinstance(part.get("prefixItems"), list) and "maxItems" in part:
-        part["minItems"] = len(part["prefixItems"])
-    # Pydantic 2.14 describes a tag with a default as optional, but cannot read a document without it.
+def _name_elements(described: Any, elements: Any) -> Any:
+    """Migrations compare this comment. A write has all elements, so their defaults are never needed."""
+    names = [element["name"] for element in elements]
+    return described | {"minItems": len(names), "$comment": ", ".join(names)}
+
+
+def _require_tags(part: Any, definitions: Any) -> None:
+    """Pydantic 2.14 describes a tag with a default as optional, but cannot read a document without it."""
     if isinstance(part, dict) and isinstance(part.get("oneOf"), list) and "discriminator" in part:
         tag, pending = part["discriminator"]["propertyName"], list(part["oneOf"])
         while pending:
@@ -137,7 +146,7 @@ def _require_parts(part: Any, definitions: Any) -> None:
             if tag in choice.get("properties", ()) and tag not in choice.setdefault("required", []):
                 choice["required"].append(tag)
     for inner in part.values() if isinstance(part, dict) else part if isinstance(part, list) else ():
-        _require_parts(inner, definitions)
+        _require_tags(inner, definitions)
 
 
 def _can_derive(schema: Any, described: Any) -> bool:

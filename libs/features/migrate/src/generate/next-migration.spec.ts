@@ -228,6 +228,34 @@ describe('renames', () => {
 });
 
 describe('conversions', () => {
+  const [mail, sms] = ['mail', 'sms'].map((kind) => object({ to: TEXT, kind: { const: kind } }));
+  const tuple = (names: string): object => ({ type: 'array', prefixItems: [TEXT, TEXT], $comment: names });
+  const list = (items: object): object => ({ type: 'array', items });
+  const [short, long] = [object({ a: TEXT }), object({ a: TEXT, b: TEXT })];
+
+  it.each<[string, object, object]>([
+    ['a new alternative that accepts old objects', long, { anyOf: [short, long] }],
+    ['overlapping alternatives in another order', { anyOf: [long, short] }, { anyOf: [short, long] }],
+    ['a new alternative whose model could supply a field', short, { anyOf: [long, short] }],
+    ['another kind of array', list(long), { anyOf: [list(short), list(long)] }],
+    ['other names in a tuple', tuple('lat, lon'), tuple('lon, lat')],
+    [
+      'a record that becomes an object',
+      { type: 'object', additionalProperties: TEXT },
+      object({ a: TEXT }, []),
+    ],
+    ['an object that no longer keeps unknown fields', { ...short, additionalProperties: true }, short],
+  ])('leaves a gap for %s, which allows all values but reads them differently', (_, old, next) => {
+    expect(evolve(object({ x: old }), object({ x: next }))[0]).toEqual([setSchema(2), GAP]);
+  });
+
+  it.each<[string, object, object]>([
+    ['another tag', mail, { anyOf: [sms, mail] }],
+    ['another type', { anyOf: [long, short] }, { anyOf: [long, short, TEXT] }],
+  ])('leaves none for a new alternative with %s', (_, old, next) => {
+    expect(evolve(object({ x: old }), object({ x: next }))).toEqual([[setSchema(2)]]);
+  });
+
   it('converts values, stores defaults, and then asks for new values, whatever the order of the fields', () => {
     const next = object({ b: TEXT, c: { default: 1 }, a: INTEGER });
     expect(evolve(object({ a: TEXT }), next)[0].slice(1)).toEqual([
@@ -402,8 +430,8 @@ describe('times', () => {
   });
 
   it('leaves a gap for a new alternative without the field, and for a first or dropped schema', () => {
-    const one = object({ at: TIME });
-    expect(evolve(one, { anyOf: [one, object({ b: TEXT })] })).toEqual([[toText('users.at'), setSchema(2)]]);
+    const [one, other] = [object({ kind: { const: 1 }, at: TIME }), object({ kind: { const: 2 } })];
+    expect(evolve(one, { anyOf: [one, other] })).toEqual([[toText('users.at'), setSchema(2)]]);
     expect(listLines(change(withSchema(one), EMPTY_KEYSPACE, { drop: ['schema:users'] }))).toEqual([
       [toText('users.at'), 'ALTER KEYSPACE users DROP SCHEMA;'],
     ]);

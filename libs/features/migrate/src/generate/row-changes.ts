@@ -148,5 +148,5 @@ export function listRowChanges(
 function withoutFields(choice: Shape): Shape {
   const { properties = {}, required = [], ...rest } = choice;
   if (choice['type'] !== 'object') return choice;
-  return { ...rest, required: required.filter((name) => !Object.hasOwn(properties, name)) };
+  return { ...rest, properties: {}, required: required.filter((name) => !Object.hasOwn(properties, name)) };
 }

@@ -20,8 +20,8 @@ const NOTHING: Shape = { anyOf: [] };
 export const ANY_MEMBER = '*';
 
 /**
- * A JSON Schema without references, `const`, `oneOf`, boolean schemas, and annotations other than `default`. It allows at least what
- * the schema allows.
+ * A JSON Schema without references, `const`, `oneOf`, boolean schemas, and annotations other than `default` and the `$comment` of a
+ * tuple, which names its elements. It allows at least what the schema allows.
  */
 export interface Shape {
   readonly [keyword: string]: unknown;
@@ -72,15 +72,18 @@ export class Shapes {
 
   /**
    * Whether `wide` has every field of `narrow`, and accepts all that a model with that schema writes. Such a model writes no member
-   * that its schema does not mention. A field that `narrow` can omit must have the same default in both.
+   * that its schema does not mention. It must also read those values as before: a field that `narrow` can omit has the same default in
+   * both, and the same alternatives compete for a value.
    *
    * @param isWhole both are whole documents, so their recursive parts are decided by this very comparison
    */
   includes(wide: Shape, narrow: Shape, isWhole = false): boolean {
-    const choices = this.listChoices(wide);
-    return this.listChoices(narrow).every((one) =>
-      choices.some((choice) => this.#includesChoice(choice, one, isWhole)),
-    );
+    const [choices, own] = [this.listChoices(wide), this.listChoices(narrow)];
+    return own.every((one) => {
+      if (!choices.some((choice) => this.#includesChoice(choice, one, isWhole))) return false;
+      const readers = this.#listReaders(choices, one);
+      return readers.length < 2 || this.#toText(readers) === this.#toText(this.#listReaders(own, one));
+    });
   }
 
   /** A schema for the values of both, and for those in which some fields are of one and some of the other. */
@@ -192,7 +195,10 @@ export class Shapes {
       ...rest,
       ...(oneOf !== undefined && { anyOf: oneOf }),
       ...(constant !== undefined && { enum: [constant] }),
-    }).filter(([name, value]) => name === 'default' || isRule(name, value));
+    }).filter(
+      ([name, value]) =>
+        name === 'default' || isRule(name, value) || (name === '$comment' && 'prefixItems' in rest),
+    );
     const hidesReference = ([name, value]: [string, unknown]): boolean =>
       !WITH_SCHEMAS.includes(name) &&
       !WITH_NAMED_SCHEMAS.includes(name) &&
@@ -209,6 +215,27 @@ export class Shapes {
         ? { $recursion: open.get(target) ?? null }
         : this.#convert(target, root, new Map([...open, [target, place.join('/')]]), place);
     return isDisjoint(own, referred) ? { ...referred, ...own } : { allOf: [referred, own] };
+  }
+
+  /**
+   * The alternatives that might read an object or an array of `written`. Only a tag excludes one: a field that it requires does not,
+   * because a model can supply its value.
+   */
+  #listReaders(choices: readonly Shape[], written: Shape): readonly Shape[] {
+    const { type, required = [] } = written;
+    const refuses = (choice: Shape, name: string): boolean => {
+      const [accepted = [], tags = []] = [choice, written].map(
+        (one) => findMember(one, name)?.['enum'] as readonly unknown[] | undefined,
+      );
+      const pairs = accepted.length * tags.length;
+      this.#charge((1 + pairs) / STEP_CHARS);
+      return pairs > 0 && tags.every((tag) => typeof tag !== 'object' && !accepted.includes(tag));
+    };
+    const rivals =
+      type === 'object' || type === 'array' ? choices.filter((choice) => choice['type'] === type) : [];
+    return rivals.length < 2
+      ? rivals
+      : rivals.filter((choice) => !required.some((name) => refuses(choice, name)));
   }
 
   #includesChoice(wide: Shape, narrow: Shape, isWhole: boolean): boolean {
@@ -250,7 +277,11 @@ export class Shapes {
     const hasFields = Object.keys(narrow.properties ?? {}).every((member) =>
       Object.hasOwn(wide.properties ?? {}, member),
     );
-    return hasFields && Object.keys(wide).every(keeps);
+    const ignoresOthers =
+      wide.properties !== undefined &&
+      wide.additionalProperties === undefined &&
+      findOthers(narrow) !== undefined;
+    return hasFields && !ignoresOthers && Object.keys(wide).every(keeps);
   }
 
   /** Other rules, such as `minProperties`, are left out. */
@@ -292,11 +323,13 @@ export class Shapes {
 }
 
 /** The rule of an object for a member; undefined if its model does not write one of this name. */
-export function findMember(
-  { properties = {}, additionalProperties }: Shape,
-  name: string,
-): Shape | undefined {
-  if (Object.hasOwn(properties, name)) return properties[name];
+export function findMember(shape: Shape, name: string): Shape | undefined {
+  const { properties = {} } = shape;
+  return Object.hasOwn(properties, name) ? properties[name] : findOthers(shape);
+}
+
+/** The rule of an object for the members that it does not name; undefined if its model writes none. */
+function findOthers({ additionalProperties }: Shape): Shape | undefined {
   return additionalProperties?.anyOf?.length === 0 ? undefined : additionalProperties;
 }
 

@@ -83,26 +83,33 @@ function fitToCodec({ zodSchema, jsonSchema }: ZodPart): void {
   }
   if (!Number.isInteger(jsonSchema['multipleOf'])) delete jsonSchema['multipleOf'];
   const { required = [] } = jsonSchema as { readonly required?: readonly string[] };
-  if (shape !== undefined)
+  if (shape !== undefined) {
+    // Zod 4.6.7 refuses a missing key for `z.unknown()`, although that field accepts undefined.
+    const refused = new Set(read(zodSchema, {})?.issues?.map(({ path }) => path?.[0]));
     jsonSchema['required'] = Object.keys(shape).filter((name) => {
-      const absent = readAbsent(shape[name]);
-      return absent === undefined ? required.includes(name) : absent.value !== undefined;
+      const absent = read(shape[name], undefined);
+      if (absent === undefined || absent.issues !== undefined) return required.includes(name);
+      return absent.value !== undefined || (required.includes(name) && refused.has(name));
     });
+  }
   delete jsonSchema['default'];
-  const value = zodSchema._zod.optin === undefined ? undefined : readAbsent(zodSchema)?.value;
-  if (value === undefined) return;
+  const absent = zodSchema._zod.optin === undefined ? undefined : read(zodSchema, undefined);
+  if (absent === undefined || absent.issues !== undefined || absent.value === undefined) return;
   try {
-    const text = new TextDecoder().decode(toCodec<unknown>(zodSchema, { bigint: true }).encode(value));
+    const text = new TextDecoder().decode(toCodec<unknown>(zodSchema, { bigint: true }).encode(absent.value));
     if (JSON.stringify(JSON.parse(text)) === text) jsonSchema['default'] = JSON.parse(text);
   } catch {
     // The model could not read this default back.
   }
 }
 
-/** What the model reads for a missing field; undefined if it fails. */
-function readAbsent(field: ModelSchema): { readonly value: unknown } | undefined {
-  const result = field['~standard'].validate(undefined);
-  if (!('then' in result)) return result.issues === undefined ? result : undefined;
+/** The result of a model for a value; undefined if it throws or is asynchronous. */
+function read(
+  model: ModelSchema,
+  value: unknown,
+): Awaited<ReturnType<ModelSchema['~standard']['validate']>> | undefined {
+  const result = model['~standard'].validate(value);
+  if (!('then' in result)) return result;
   result.catch(() => undefined);
   return undefined;
 }

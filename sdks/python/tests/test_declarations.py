@@ -178,6 +178,7 @@ def test_requires_all_elements_of_a_named_tuple(db: Client, name: str) -> None:
     [
         (NamedTuple("At", [("lat", int), ("lon", int)]), NamedTuple("At", [("lon", int), ("lat", int)])),
         (Address, NextAddress | Address),
+        (dict[str, int], dict[int, int]),
         (dict[str, str], create_model("Look", theme=(str, "light"))),
     ],
 )

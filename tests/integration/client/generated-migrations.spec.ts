@@ -261,6 +261,7 @@ function createApplication() {
     },
     migrate: (onRequest = false, to?: number) => migrate(db, files, { ...options, onRequest, to }),
     files,
+    options,
     read: () => Array.fromAsync(db.keyspace<Document>(name).scan(), ({ value }) => value),
   };
 }
@@ -393,6 +394,32 @@ it('keeps a unique index through a first schema, a time in a union, and a droppe
     await expect(app.rows.set('2', row)).rejects.toMatchObject({ code: 'HF_NOT_UNIQUE' });
   }
   expect(Object.values(app.files).join()).not.toContain('EXISTS live');
+});
+
+type Compose = (fields: z.ZodRawShape) => z.ZodType;
+const toMail: Compose = (fields) => z.object({ kind: z.literal('mail'), ...fields });
+const SMS = z.object({ kind: z.literal('sms') });
+
+it.for<[string, Compose]>([
+  ['a union with tags', (fields) => z.union([SMS, toMail(fields)])],
+  ['a union without tags', (fields) => z.union([z.object({ z: z.int() }), toMail(fields)])],
+  ['an intersection', (fields) => toMail({}).and(z.object(fields).or(z.object({ z: z.int() })))],
+])('lets both versions patch the rows of the other in %s', async ([, compose]) => {
+  const app = createApplication();
+  await app.generate({ model: compose({ old: z.int() }) });
+  await app.migrate();
+  await app.rows.set('1', { kind: 'mail', old: 1 });
+  const model = compose({ p: z.int().default(1), q: z.int().default(2) });
+  const { questions } = await compareDeclaration(db, { [app.name]: { model } }, app.files, app.options);
+  await app.generate({ model }, { drop: questions.map(({ subject }) => subject) });
+  await app.migrate();
+  await app.rows.set('2', { kind: 'mail', p: 1, q: 2 });
+  await app.rows.update('1', { p: 3 });
+  await app.rows.update('2', { old: 3 });
+  expect(await app.read()).toEqual([
+    { kind: 'mail', old: 1, p: 3 },
+    { kind: 'mail', p: 1, q: 2, old: 3 },
+  ]);
 });
 
 it('refuses a model whose fields are unknown', async () => {

@@ -79,6 +79,14 @@ it('requires a field that accepts undefined, if its object still needs the key',
   for (const one of [own, refined]) expect(await toJsonSchema(one)).toMatchObject({ required: ['a', 'b'] });
 });
 
+it('describes the input of a transformation, without its generated defaults', async () => {
+  const describe = async (input: z.ZodType) =>
+    JSON.stringify(await toJsonSchema(z.object({ a: input.transform((own) => own).optional() })));
+  const create = () => z.object({ id: z.string().default(() => crypto.randomUUID()) });
+  expect(await describe(z.email())).not.toBe(await describe(z.string()));
+  expect(await describe(create())).toBe(await describe(create().describe('The same.')));
+});
+
 it('says so if code gets an object before its fields do', async () => {
   const Inner = z.object({
     status: z.string().default('open'),

@@ -1,2 +1,8 @@
 /** The `$comment` of a schema whose model has code that can find another value for a missing field than its default. */
 export const DERIVES_VALUES = 'holdfast:derives-values';
+
+/**
+ * Begins the `$comment` of a subschema with something that decides how its model reads a value, and that no keyword expresses. Any text
+ * can follow. A migration has a gap if a subschema gets such a comment, or another one.
+ */
+export const READS = 'holdfast:reads ';

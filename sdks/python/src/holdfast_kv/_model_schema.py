@@ -14,6 +14,8 @@ from ._updates import has_model_code
 
 _DERIVES_VALUES = "holdfast:derives-values"
 """The `$comment` of a model whose code can find another value for a missing field than its default."""
+_READS = "holdfast:reads "
+"""Begins a `$comment` that migrations compare, for what decides how a value is read but has no keyword."""
 
 
 def to_json_schema(model: Any) -> Any:
@@ -108,6 +110,12 @@ def to_json_schema(model: Any) -> Any:
     def enum_schema(self: Any, schema: Any) -> Any:
         return {"type": "integer"} if issubclass(schema["cls"], Flag) else base.enum_schema(self, schema)
 
+    def dict_schema(self: Any, schema: Any) -> Any:
+        result = base.dict_schema(self, schema)
+        keys = self.generate_inner(schema["keys_schema"]) if "keys_schema" in schema else {}
+        kind = keys.get("type", "string")
+        return result if kind == "string" else result | {"$comment": f"{_READS}{kind} keys"}
+
     def named_tuple_schema(self: Any, schema: Any) -> Any:
         return _name_elements(base.named_tuple_schema(self, schema), schema["fields"])
 
@@ -116,7 +124,7 @@ def to_json_schema(model: Any) -> Any:
         return _name_elements(base.p_arguments_schema(self, arguments, rest), arguments)
 
     kinds = (decimal_schema, default_schema, model_schema, tagged_union_schema, enum_schema)
-    methods = (*kinds, named_tuple_schema, p_arguments_schema, generate_inner, field_is_required)
+    methods = (*kinds, dict_schema, named_tuple_schema, p_arguments_schema, generate_inner, field_is_required)
     # The mode overrides the one that a model chooses for its API.
     members = {"mode": "validation"} | {method.__name__: method for method in methods}
     generator = type("Generator", (base,), members)
@@ -129,9 +137,9 @@ def to_json_schema(model: Any) -> Any:
 
 
 def _name_elements(described: Any, elements: Any) -> Any:
-    """Migrations compare this comment. A write has all elements, so their defaults are never needed."""
+    """A write has all elements of a named tuple, so their defaults are never needed."""
     names = [element["name"] for element in elements]
-    return described | {"minItems": len(names), "$comment": ", ".join(names)}
+    return described | {"minItems": len(names), "$comment": _READS + ", ".join(names)}
 
 
 def _require_tags(part: Any, definitions: Any) -> None:

@@ -229,7 +229,11 @@ describe('renames', () => {
 
 describe('conversions', () => {
   const [mail, sms] = ['mail', 'sms'].map((kind) => object({ to: TEXT, kind: { const: kind } }));
-  const tuple = (names: string): object => ({ type: 'array', prefixItems: [TEXT, TEXT], $comment: names });
+  const tuple = (names: string): object => ({
+    type: 'array',
+    prefixItems: [TEXT, TEXT],
+    $comment: `holdfast:reads ${names}`,
+  });
   const list = (items: object): object => ({ type: 'array', items });
   const [short, long] = [object({ a: TEXT }), object({ a: TEXT, b: TEXT })];
 
@@ -237,6 +241,14 @@ describe('conversions', () => {
     ['a new alternative that accepts old objects', long, { anyOf: [short, long] }],
     ['overlapping alternatives in another order', { anyOf: [long, short] }, { anyOf: [short, long] }],
     ['a new alternative whose model could supply a field', short, { anyOf: [long, short] }],
+    ['a model beside any value', {}, { anyOf: [short, {}] }],
+    ['an alternative that could coerce', TEXT, { anyOf: [INTEGER, TEXT] }],
+    ['a transformation', TEXT, { $comment: 'holdfast:reads {}' }],
+    [
+      'keys of a pattern that become fields',
+      { type: 'object', patternProperties: { a: TEXT } },
+      object({ a: TEXT }, []),
+    ],
     ['another kind of array', list(long), { anyOf: [list(short), list(long)] }],
     ['other names in a tuple', tuple('lat, lon'), tuple('lon, lat')],
     [
@@ -251,9 +263,20 @@ describe('conversions', () => {
 
   it.each<[string, object, object]>([
     ['another tag', mail, { anyOf: [sms, mail] }],
-    ['another type', { anyOf: [long, short] }, { anyOf: [long, short, TEXT] }],
+    ['null', { anyOf: [long, short] }, { anyOf: [long, short, { type: 'null' }] }],
+    ['another constant', { const: 1 }, { anyOf: [{ const: 2 }, { const: 1 }] }],
   ])('leaves none for a new alternative with %s', (_, old, next) => {
     expect(evolve(object({ x: old }), object({ x: next }))).toEqual([[setSchema(2)]]);
+  });
+
+  it('writes no statement for the fields of a model beside any value', () => {
+    const [old, next] = [long, object({ a: TEXT, c: { default: 1 } })].map((one) =>
+      object({ x: { anyOf: [one, {}] } }),
+    );
+    expect(evolve(old, next, { drop: ['users.x.b'] })).toEqual([
+      [setSchema(2), GAP],
+      [ON_REQUEST, GAP, setSchema(3)],
+    ]);
   });
 
   it('converts values, stores defaults, and then asks for new values, whatever the order of the fields', () => {

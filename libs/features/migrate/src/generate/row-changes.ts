@@ -68,7 +68,7 @@ export function listRowChanges(
 
   /** @param oldPath differs from `path` within a renamed object */
   function compare(old: Shape, next: Shape, path: readonly string[], oldPath: readonly string[]): void {
-    const [a, b] = [shapes.findOnly(old, 'object'), shapes.findOnly(next, 'object')];
+    const [a, b] = [old, next].map((shape) => shapes.findOnlyObject(shape));
     const hasFields = a?.properties !== undefined && b?.properties !== undefined;
     const [oldRest, nextRest] = [old, next].map((shape): Shape =>
       hasFields ? { anyOf: shapes.listChoices(shape).map(withoutFields) } : shape,

@@ -1,7 +1,7 @@
 import { parseVerbatimJson } from '@holdfast/json';
 import { FORMATS, KEYWORDS } from '@holdfast/schema';
 import { badRequest } from '@holdfast/wire';
-import { DERIVES_VALUES } from '../schema-comment.ts';
+import { DERIVES_VALUES, READS } from '../schema-comment.ts';
 
 /** The work of one comparison. A step compares two subschemas, and the conversion of one takes several. */
 const STEPS_MAX = 50_000;
@@ -20,8 +20,8 @@ const NOTHING: Shape = { anyOf: [] };
 export const ANY_MEMBER = '*';
 
 /**
- * A JSON Schema without references, `const`, `oneOf`, boolean schemas, and annotations other than `default` and the `$comment` of a
- * tuple, which names its elements. It allows at least what the schema allows.
+ * A JSON Schema without references, `const`, `oneOf`, boolean schemas, and annotations other than `default` and a comment with
+ * {@link READS}. It allows at least what the schema allows.
  */
 export interface Shape {
   readonly [keyword: string]: unknown;
@@ -81,8 +81,9 @@ export class Shapes {
     const [choices, own] = [this.listChoices(wide), this.listChoices(narrow)];
     return own.every((one) => {
       if (!choices.some((choice) => this.#includesChoice(choice, one, isWhole))) return false;
-      const readers = this.#listReaders(choices, one);
-      return readers.length < 2 || this.#toText(readers) === this.#toText(this.#listReaders(own, one));
+      if (choices.length === 1) return true;
+      const [next, old] = [choices, own].map((all) => all.filter((choice) => !this.#excludes(choice, one)));
+      return next.length < 2 || this.#toText(next) === this.#toText(old);
     });
   }
 
@@ -90,12 +91,21 @@ export class Shapes {
   widen(old: Shape, next: Shape): Shape {
     if (this.includes(next, old)) return next;
     if (this.includes(old, next)) return old;
-    let choices = [...this.listChoices(old), ...this.listChoices(next)];
-    for (const type of ['object', 'array']) {
-      const [a, b] = [this.findOnly(old, type), this.findOnly(next, type)];
-      if (a === undefined || b === undefined) continue;
-      const merged = type === 'object' ? this.#widenObjects(a, b) : this.#widenArrays(a, b);
-      choices = [merged, ...choices.filter((choice) => choice['type'] !== type)];
+    let choices: Shape[] = [];
+    for (const choice of [...this.listChoices(old), ...this.listChoices(next)]) {
+      const { type } = choice;
+      // The fields of an intersection are not merged.
+      if (type === undefined && 'allOf' in choice) return {};
+      const mixes = (other: Shape): boolean =>
+        (type === 'object' || type === 'array') &&
+        other['type'] === type &&
+        !(this.#excludes(choice, other) && this.#excludes(other, choice));
+      const mixed = choices.filter(mixes);
+      const merged = mixed.reduceRight(
+        (b, a) => (type === 'object' ? this.#widenObjects(a, b) : this.#widenArrays(a, b)),
+        choice,
+      );
+      choices = [...choices.filter((other) => !mixed.includes(other)), merged];
     }
     choices = [...new Map(choices.map((choice) => [this.#toText(choice), choice])).values()];
     return choices.length === 1 ? choices[0] : { anyOf: choices };
@@ -173,10 +183,10 @@ export class Shapes {
     return Array.isArray(type) ? type.map((one: unknown) => ({ ...shape, type: one })) : [shape];
   }
 
-  /** The alternative of this type, if there is exactly one. */
-  findOnly(shape: Shape, type: string): Shape | undefined {
-    const found = this.listChoices(shape).filter((choice) => choice['type'] === type);
-    return found.length === 1 ? found[0] : undefined;
+  /** The alternative for objects, if no other one allows an object. */
+  findOnlyObject(shape: Shape): Shape | undefined {
+    const found = this.listChoices(shape).filter(({ type = 'object' }) => type === 'object');
+    return found.length === 1 && 'type' in found[0] ? found[0] : undefined;
   }
 
   /** The JSON Schema of a shape, in which the parts that are not written out allow any value. */
@@ -197,7 +207,9 @@ export class Shapes {
       ...(constant !== undefined && { enum: [constant] }),
     }).filter(
       ([name, value]) =>
-        name === 'default' || isRule(name, value) || (name === '$comment' && 'prefixItems' in rest),
+        name === 'default' ||
+        isRule(name, value) ||
+        (name === '$comment' && typeof value === 'string' && value.startsWith(READS)),
     );
     const hidesReference = ([name, value]: [string, unknown]): boolean =>
       !WITH_SCHEMAS.includes(name) &&
@@ -218,24 +230,21 @@ export class Shapes {
   }
 
   /**
-   * The alternatives that might read an object or an array of `written`. Only a tag excludes one: a field that it requires does not,
-   * because a model can supply its value.
+   * Whether a model never reads a value of `written` with the alternative `choice`. Only null and constants show that: a model can
+   * coerce other types, supply missing fields, and ignore unknown ones.
    */
-  #listReaders(choices: readonly Shape[], written: Shape): readonly Shape[] {
-    const { type, required = [] } = written;
-    const refuses = (choice: Shape, name: string): boolean => {
-      const [accepted = [], tags = []] = [choice, written].map(
-        (one) => findMember(one, name)?.['enum'] as readonly unknown[] | undefined,
-      );
-      const pairs = accepted.length * tags.length;
+  #excludes(choice: Shape, written: Shape): boolean {
+    const differ = (a: Shape = {}, b: Shape = {}): boolean => {
+      const [accepted = [], values = []] = [a, b].map((one) => one['enum'] as readonly unknown[] | undefined);
+      const pairs = accepted.length * values.length;
       this.#charge((1 + pairs) / STEP_CHARS);
-      return pairs > 0 && tags.every((tag) => typeof tag !== 'object' && !accepted.includes(tag));
+      return pairs > 0 && values.every((value) => typeof value !== 'object' && !accepted.includes(value));
     };
-    const rivals =
-      type === 'object' || type === 'array' ? choices.filter((choice) => choice['type'] === type) : [];
-    return rivals.length < 2
-      ? rivals
-      : rivals.filter((choice) => !required.some((name) => refuses(choice, name)));
+    return (
+      (choice['type'] === 'null') !== (written['type'] === 'null') ||
+      differ(choice, written) ||
+      (written.required ?? []).some((name) => differ(findMember(choice, name), findMember(written, name)))
+    );
   }
 
   #includesChoice(wide: Shape, narrow: Shape, isWhole: boolean): boolean {
@@ -279,8 +288,8 @@ export class Shapes {
     );
     const ignoresOthers =
       wide.properties !== undefined &&
-      wide.additionalProperties === undefined &&
-      findOthers(narrow) !== undefined;
+      (wide.additionalProperties ?? wide['patternProperties']) === undefined &&
+      (findOthers(narrow) ?? narrow['patternProperties']) !== undefined;
     return hasFields && !ignoresOthers && Object.keys(wide).every(keeps);
   }
 

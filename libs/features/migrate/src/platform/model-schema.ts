@@ -1,18 +1,18 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { model as toCodec, type ModelSchema } from '@holdfast/client';
 import { badRequest } from '@holdfast/wire';
-import { DERIVES_VALUES } from '../schema-comment.ts';
+import { DERIVES_VALUES, READS } from '../schema-comment.ts';
+
+type Converter = (options: {
+  readonly target: 'draft-2020-12';
+  readonly libraryOptions?: Record<string, unknown>;
+}) => Record<string, unknown>;
 
 /** A schema of zod 4.2 or later, or of another library that implements Standard JSON Schema (https://standardschema.dev/json-schema). */
 export interface DeclaredModel {
   readonly '~standard': {
     readonly vendor: string;
-    readonly jsonSchema: {
-      readonly output: (options: {
-        readonly target: 'draft-2020-12';
-        readonly libraryOptions?: Record<string, unknown>;
-      }) => Record<string, unknown>;
-    };
+    readonly jsonSchema: { readonly output: Converter };
   };
 }
 
@@ -27,6 +27,9 @@ interface ZodSchema extends ModelSchema {
   readonly _zod: { readonly optin?: string };
   readonly def: {
     readonly type: string;
+    /** The two sides of a pipe. */
+    readonly in?: { readonly '~standard': { readonly jsonSchema: { readonly input: Converter } } };
+    readonly out?: ZodSchema;
     readonly shape?: Readonly<Record<string, ZodSchema>>;
     /** Checks have no `def` of their own. `_zod.def` is the interface for libraries: https://zod.dev/packages/core. */
     readonly checks?: readonly { readonly _zod: { readonly def: { readonly pattern?: RegExp } } }[];
@@ -76,6 +79,15 @@ export async function toJsonSchema(model: DeclaredModel): Promise<Record<string,
 function fitToCodec({ zodSchema, jsonSchema }: ZodPart): void {
   const { type, shape, checks = [] } = zodSchema.def;
   Object.assign(jsonSchema, WRITTEN_AS[type]);
+  // The result of a transformation can be any value, but the stored one must also fit its input.
+  if (zodSchema.def.out?.def.type === 'transform') {
+    const libraryOptions = { unrepresentable: 'any', override: removeAnnotations };
+    const input = zodSchema.def.in?.['~standard'].jsonSchema.input({
+      target: 'draft-2020-12',
+      libraryOptions,
+    });
+    jsonSchema['$comment'] = READS + JSON.stringify({ ...input, $schema: undefined });
+  }
   // JSON Schema has no flags for patterns, and unlike zod it has no tolerance for multiples.
   if (checks.some(({ _zod }) => /[ims]/.test(_zod.def.pattern?.flags ?? ''))) {
     delete jsonSchema['pattern'];
@@ -101,6 +113,10 @@ function fitToCodec({ zodSchema, jsonSchema }: ZodPart): void {
   } catch {
     // The model could not read this default back.
   }
+}
+
+function removeAnnotations({ jsonSchema }: ZodPart): void {
+  for (const keyword of ['default', 'title', 'description', 'examples']) delete jsonSchema[keyword];
 }
 
 /** The result of a model for a value; undefined if it throws or is asynchronous. */

@@ -87,6 +87,29 @@ it('describes the input of a transformation, without its generated defaults', as
   expect(await describe(create())).toBe(await describe(create().describe('The same.')));
 });
 
+it('describes the input of a pipe, also at the root', async () => {
+  const create = (input: z.ZodString) => input.transform((text) => text.trim()).pipe(z.email());
+  const atRoot = (a: z.ZodString) => z.object({ a }).pipe(z.object({ a: z.string() }));
+  for (const wrap of [create, atRoot])
+    expect(await toJsonSchema(wrap(z.string().max(9)))).not.toEqual(await toJsonSchema(wrap(z.string())));
+});
+
+// Zod 4.6.7 merges the sides of an intersection only if they are plain. Otherwise each forbids the fields of the other.
+it('refuses an intersection whose schema would refuse its documents', async () => {
+  const [a, b] = [z.object({ a: z.int() }), z.object({ b: z.int() })];
+  for (const side of [
+    a.describe('A'),
+    a.meta({ id: 'A' }),
+    a.describe('A').or(z.object({})),
+    z.record(z.string(), z.int()),
+  ])
+    await expect(toJsonSchema(z.object({ x: z.array(side.and(b)) }))).rejects.toThrow('an intersection');
+  for (const own of [a.and(b), a.loose().describe('A').and(b.loose())]) {
+    const schema = Schema.compile(createDefinition(JSON.stringify(await toJsonSchema(own))));
+    expect(schema.validate(model<unknown>(own).encode({ a: 1, b: 2 })).violation).toBeUndefined();
+  }
+});
+
 it('says so if code gets an object before its fields do', async () => {
   const Inner = z.object({
     status: z.string().default('open'),

@@ -351,7 +351,8 @@ export function hasRules(schema: string): boolean {
 /** Whether a JSON Schema has the comment {@link DERIVES_VALUES}. */
 export function derivesValues(schema: string): boolean {
   const root = parseVerbatimJson(schema);
-  return isMembers(root) && root['$comment'] === DERIVES_VALUES;
+  const comment = isMembers(root) ? root['$comment'] : undefined;
+  return typeof comment === 'string' && comment.endsWith(DERIVES_VALUES);
 }
 
 /** The first of these fields that a path of an expression names or enters. */

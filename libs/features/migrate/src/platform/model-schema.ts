@@ -27,13 +27,25 @@ interface ZodSchema extends ModelSchema {
   readonly _zod: { readonly optin?: string };
   readonly def: {
     readonly type: string;
-    /** The two sides of a pipe. */
-    readonly in?: { readonly '~standard': { readonly jsonSchema: { readonly input: Converter } } };
-    readonly out?: ZodSchema;
+    /** The first side of a pipe. */
+    readonly in?: {
+      readonly def: { readonly type: string };
+      readonly '~standard': { readonly jsonSchema: { readonly input: Converter } };
+    };
     readonly shape?: Readonly<Record<string, ZodSchema>>;
     /** Checks have no `def` of their own. `_zod.def` is the interface for libraries: https://zod.dev/packages/core. */
     readonly checks?: readonly { readonly _zod: { readonly def: { readonly pattern?: RegExp } } }[];
   };
+}
+
+/** The keywords that decide whether a subschema forbids unknown fields. */
+interface Part {
+  readonly additionalProperties?: unknown;
+  readonly allOf?: Part[];
+  readonly anyOf?: Part[];
+  readonly oneOf?: Part[];
+  readonly $ref?: string;
+  readonly $defs?: Readonly<Record<string, Part>>;
 }
 
 /** How the codec writes the types of zod that JSON lacks. */
@@ -48,7 +60,7 @@ const TICK_MS = 2;
  * The JSON Schema of the documents that the codec `model` writes. That codec writes only values that parse to themselves, so this is the
  * schema of the model's output: a field with a default is required, and unknown fields are forbidden.
  *
- * @throws HoldfastError `HF_BAD_REQUEST` for a model without a JSON Schema
+ * @throws HoldfastError `HF_BAD_REQUEST` for a model without a JSON Schema, or with an intersection that it would describe wrongly
  */
 export async function toJsonSchema(model: DeclaredModel): Promise<Record<string, unknown>> {
   const standard = (model as Partial<DeclaredModel> | undefined)?.['~standard'];
@@ -72,17 +84,43 @@ export async function toJsonSchema(model: DeclaredModel): Promise<Record<string,
   standard.jsonSchema.output({ target: 'draft-2020-12', libraryOptions });
   await sleep(TICK_MS);
   const schema = standard.jsonSchema.output({ target: 'draft-2020-12', libraryOptions });
-  return isPreprocessed ? { ...schema, $comment: DERIVES_VALUES } : schema;
+  if (hasClosedIntersection(schema))
+    throw badRequest(
+      'each side of an intersection would forbid the fields of the other; use extend() or catchall() in place of and()',
+    );
+  if (!isPreprocessed) return schema;
+  const { $comment } = schema;
+  return {
+    ...schema,
+    $comment: typeof $comment === 'string' ? `${$comment} ${DERIVES_VALUES}` : DERIVES_VALUES,
+  };
+}
+
+/** Zod 4.6.7 merges the sides of an intersection, but not if one has metadata or is a record, among other cases. */
+function hasClosedIntersection(root: Part): boolean {
+  const isClosed = ({ additionalProperties, anyOf = [], oneOf = [], $ref }: Part): boolean => {
+    const target = $ref === '#' ? root : root.$defs?.[$ref?.replace('#/$defs/', '') ?? ''];
+    return additionalProperties === false || [...anyOf, ...oneOf, target ?? []].flat().some(isClosed);
+  };
+  const visit = (part: unknown): boolean => {
+    if (typeof part !== 'object' || part === null) return false;
+    const { allOf } = part as Part;
+    return (
+      (Array.isArray(allOf) && allOf.length > 1 && allOf.some(isClosed)) || Object.values(part).some(visit)
+    );
+  };
+  return visit(root);
 }
 
 /** Removes the rules that would refuse a value of the codec, and takes defaults from what the model reads, which zod's annotations can miss. */
 function fitToCodec({ zodSchema, jsonSchema }: ZodPart): void {
   const { type, shape, checks = [] } = zodSchema.def;
   Object.assign(jsonSchema, WRITTEN_AS[type]);
-  // The result of a transformation can be any value, but the stored one must also fit its input.
-  if (zodSchema.def.out?.def.type === 'transform') {
+  // The schema of a pipe is that of its result, but a stored value must also fit its input.
+  const { in: first } = zodSchema.def;
+  if (first !== undefined && first.def.type !== 'transform') {
     const libraryOptions = { unrepresentable: 'any', override: removeAnnotations };
-    const input = zodSchema.def.in?.['~standard'].jsonSchema.input({
+    const input = first['~standard'].jsonSchema.input({
       target: 'draft-2020-12',
       libraryOptions,
     });

@@ -90,7 +90,8 @@ it('describes the input of a transformation, without its generated defaults', as
 it('describes the input of a pipe, also at the root', async () => {
   const create = (input: z.ZodString) => input.transform((text) => text.trim()).pipe(z.email());
   const atRoot = (a: z.ZodString) => z.object({ a }).pipe(z.object({ a: z.string() }));
-  for (const wrap of [create, atRoot])
+  const inMiddle = (own: z.ZodString) => z.string().pipe(own).transform(String);
+  for (const wrap of [create, atRoot, inMiddle])
     expect(await toJsonSchema(wrap(z.string().max(9)))).not.toEqual(await toJsonSchema(wrap(z.string())));
 });
 
@@ -104,6 +105,9 @@ it('refuses an intersection whose schema would refuse its documents', async () =
     z.record(z.string(), z.int()),
   ])
     await expect(toJsonSchema(z.object({ x: z.array(side.and(b)) }))).rejects.toThrow('an intersection');
+  await expect(toJsonSchema(z.object({ x: z.array(a) }).and(z.object({ x: z.array(b) })))).rejects.toThrow(
+    'an intersection',
+  );
   for (const own of [a.and(b), a.loose().describe('A').and(b.loose())]) {
     const schema = Schema.compile(createDefinition(JSON.stringify(await toJsonSchema(own))));
     expect(schema.validate(model<unknown>(own).encode({ a: 1, b: 2 })).violation).toBeUndefined();

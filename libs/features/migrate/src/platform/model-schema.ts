@@ -23,29 +23,18 @@ interface ZodPart {
 }
 
 interface ZodSchema extends ModelSchema {
+  readonly '~standard': ModelSchema['~standard'] & { readonly jsonSchema: { readonly input: Converter } };
   /** `optin` is set if an object can lack a field of this type. */
   readonly _zod: { readonly optin?: string };
   readonly def: {
     readonly type: string;
-    /** The first side of a pipe. */
-    readonly in?: {
-      readonly def: { readonly type: string };
-      readonly '~standard': { readonly jsonSchema: { readonly input: Converter } };
-    };
+    /** The two sides of a pipe. */
+    readonly in?: ZodSchema;
+    readonly out?: ZodSchema;
     readonly shape?: Readonly<Record<string, ZodSchema>>;
     /** Checks have no `def` of their own. `_zod.def` is the interface for libraries: https://zod.dev/packages/core. */
     readonly checks?: readonly { readonly _zod: { readonly def: { readonly pattern?: RegExp } } }[];
   };
-}
-
-/** The keywords that decide whether a subschema forbids unknown fields. */
-interface Part {
-  readonly additionalProperties?: unknown;
-  readonly allOf?: Part[];
-  readonly anyOf?: Part[];
-  readonly oneOf?: Part[];
-  readonly $ref?: string;
-  readonly $defs?: Readonly<Record<string, Part>>;
 }
 
 /** How the codec writes the types of zod that JSON lacks. */
@@ -86,7 +75,7 @@ export async function toJsonSchema(model: DeclaredModel): Promise<Record<string,
   const schema = standard.jsonSchema.output({ target: 'draft-2020-12', libraryOptions });
   if (hasClosedIntersection(schema))
     throw badRequest(
-      'each side of an intersection would forbid the fields of the other; use extend() or catchall() in place of and()',
+      'zod cannot merge the sides of an intersection; use extend() or catchall() in place of and()',
     );
   if (!isPreprocessed) return schema;
   const { $comment } = schema;
@@ -96,36 +85,26 @@ export async function toJsonSchema(model: DeclaredModel): Promise<Record<string,
   };
 }
 
-/** Zod 4.6.7 merges the sides of an intersection, but not if one has metadata or is a record, among other cases. */
-function hasClosedIntersection(root: Part): boolean {
-  const isClosed = ({ additionalProperties, anyOf = [], oneOf = [], $ref }: Part): boolean => {
-    const target = $ref === '#' ? root : root.$defs?.[$ref?.replace('#/$defs/', '') ?? ''];
-    return additionalProperties === false || [...anyOf, ...oneOf, target ?? []].flat().some(isClosed);
-  };
-  const visit = (part: unknown): boolean => {
-    if (typeof part !== 'object' || part === null) return false;
-    const { allOf } = part as Part;
-    return (
-      (Array.isArray(allOf) && allOf.length > 1 && allOf.some(isClosed)) || Object.values(part).some(visit)
-    );
-  };
-  return visit(root);
+/** Whether an `allOf` that zod has not merged could have a side that forbids the fields of another. */
+function hasClosedIntersection(part: unknown): boolean {
+  if (typeof part !== 'object' || part === null) return false;
+  const { allOf } = part as { readonly allOf?: unknown };
+  const sides = Array.isArray(allOf) && allOf.length > 1 ? JSON.stringify(allOf) : '';
+  return (
+    /"additionalProperties":false|"propertyNames":|"\$ref":/.test(sides) ||
+    Object.values(part).some(hasClosedIntersection)
+  );
 }
 
 /** Removes the rules that would refuse a value of the codec, and takes defaults from what the model reads, which zod's annotations can miss. */
 function fitToCodec({ zodSchema, jsonSchema }: ZodPart): void {
   const { type, shape, checks = [] } = zodSchema.def;
   Object.assign(jsonSchema, WRITTEN_AS[type]);
-  // The schema of a pipe is that of its result, but a stored value must also fit its input.
-  const { in: first } = zodSchema.def;
-  if (first !== undefined && first.def.type !== 'transform') {
-    const libraryOptions = { unrepresentable: 'any', override: removeAnnotations };
-    const input = first['~standard'].jsonSchema.input({
-      target: 'draft-2020-12',
-      libraryOptions,
-    });
-    jsonSchema['$comment'] = READS + JSON.stringify({ ...input, $schema: undefined });
-  }
+  // The schema of a pipe is that of its last stage, but a stored value must also pass the others.
+  const inputs = listStages(zodSchema)
+    .slice(0, -1)
+    .filter(({ def }) => def.type !== 'transform');
+  if (inputs.length > 0) jsonSchema['$comment'] = READS + inputs.map(describeInput).join(' ');
   // JSON Schema has no flags for patterns, and unlike zod it has no tolerance for multiples.
   if (checks.some(({ _zod }) => /[ims]/.test(_zod.def.pattern?.flags ?? ''))) {
     delete jsonSchema['pattern'];
@@ -153,8 +132,19 @@ function fitToCodec({ zodSchema, jsonSchema }: ZodPart): void {
   }
 }
 
-function removeAnnotations({ jsonSchema }: ZodPart): void {
-  for (const keyword of ['default', 'title', 'description', 'examples']) delete jsonSchema[keyword];
+function listStages(schema: ZodSchema): readonly ZodSchema[] {
+  const { in: first, out: second } = schema.def;
+  return first === undefined || second === undefined ? [schema] : [first, second].flatMap(listStages);
+}
+
+/** The rules for the input of a schema as text. Defaults are left out, because generated ones would make each result differ. */
+function describeInput(schema: ZodSchema): string {
+  const override = ({ jsonSchema }: ZodPart): void => {
+    for (const keyword of ['default', 'title', 'description', 'examples']) delete jsonSchema[keyword];
+  };
+  const libraryOptions = { unrepresentable: 'any', override };
+  const input = schema['~standard'].jsonSchema.input({ target: 'draft-2020-12', libraryOptions });
+  return JSON.stringify({ ...input, $schema: undefined });
 }
 
 /** The result of a model for a value; undefined if it throws or is asynchronous. */

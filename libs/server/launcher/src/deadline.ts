@@ -43,6 +43,17 @@ export function pause(ms: number): Promise<void> {
   });
 }
 
+/** The longest part of a response that an error quotes, in characters. */
+const QUOTED_CHARS_MAX = 500;
+
+/** For {@link until}, whose timeout then says why a process was not ready. @throws Error with the response, unless its status is 2xx */
+export async function requireOk(url: string): Promise<true> {
+  const response = await fetch(url, { signal: AbortSignal.timeout(2000) });
+  const text = await response.text();
+  if (response.ok) return true;
+  throw new Error(`${response.status} ${text.slice(0, QUOTED_CHARS_MAX)}`);
+}
+
 /** True once the URL answers 2xx. */
 export async function answersOk(url: string): Promise<boolean> {
   const response = await fetch(url, { signal: AbortSignal.timeout(2000) });

@@ -1,6 +1,6 @@
 import { type ClusterView, viewCluster } from '@holdfast/service';
 import { Child, describeEnding, type Ending, type LastWords, STOP_MS } from './child.ts';
-import { answersOk, until } from './deadline.ts';
+import { requireOk, until } from './deadline.ts';
 import { ensureWrappingKeyFile, readClusterId, readDevelopmentKey } from './data-directory.ts';
 import { findEntryPoint } from './installation.ts';
 import {
@@ -166,7 +166,7 @@ export class LocalCluster {
             const words = child.lastWords === undefined ? '' : `: ${child.lastWords.message}`;
             throw new Error(`${name} ended before it was ready, ${describeEnding(ending)}${words}`);
           });
-          await Promise.race([until(`${name} is ready`, readyMs, () => answersOk(`${url}/readyz`)), ended]);
+          await Promise.race([until(`${name} is ready`, readyMs, () => requireOk(`${url}/readyz`)), ended]);
         }),
     );
   }

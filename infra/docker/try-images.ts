@@ -20,7 +20,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
-import { answersOk, freePorts, until } from '@holdfast/launcher';
+import { requireOk, freePorts, until } from '@holdfast/launcher';
 
 const RUNTIME_IMAGE = 'localhost/runtime-base';
 const CLUSTER_ID = 'c0c0a0c0c0a0c0c0a0c0c0a0c0c0a0c0';
@@ -185,7 +185,7 @@ async function tryServer(
   check(`${target} is not healthy before its start`, (await container.health()) === 1);
   const child = container.start();
   const ready = `http://127.0.0.1:${settings['HOLDFAST_HTTP_PORT']}/readyz`;
-  await until(`${target} is ready`, 60_000, () => answersOk(ready));
+  await until(`${target} is ready`, 60_000, () => requireOk(ready));
   check(`${target} is healthy`, (await container.health()) === 0);
   return { container, child };
 }

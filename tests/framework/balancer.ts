@@ -2,7 +2,7 @@ import { spawn, spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { answersOk, freePorts, httpUrl, until } from '@holdfast/launcher';
+import { requireOk, freePorts, httpUrl, until } from '@holdfast/launcher';
 import { onTestFinished } from 'vitest';
 import { WAIT_MS_MAX, ROOT } from './launched-cluster.ts';
 
@@ -32,7 +32,7 @@ export class Balancer {
       rmSync(directory, { recursive: true });
     });
     const url = httpUrl(port);
-    await until('the balancer serves', WAIT_MS_MAX, () => answersOk(`${url}/readyz`));
+    await until('the balancer serves', WAIT_MS_MAX, () => requireOk(`${url}/readyz`));
     return new Balancer(url);
   }
 

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { OpResult } from '@holdfast/client';
 import { IS_FULL_SCALE } from '@holdfast/io/test-scale';
 import {
-  answersOk,
+  requireOk,
   describeEnding,
   type Ending,
   freeClusterPorts,
@@ -76,7 +76,7 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
     const test = new LaunchedCluster(cluster, directory, lines, unprepare);
     try {
       await cluster.start(START_MS);
-      await until('the gateway is ready', START_MS, () => answersOk(`${cluster.gatewayUrl}/readyz`));
+      await until('the gateway is ready', START_MS, () => requireOk(`${cluster.gatewayUrl}/readyz`));
     } catch (error) {
       await test[Symbol.asyncDispose]();
       throw new Error(`the cluster did not start:\n${lines.join('\n')}`, { cause: error });

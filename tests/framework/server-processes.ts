@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { promisify } from 'node:util';
-import { answersOk, Child, findEntryPoint, freePorts, httpUrl, until } from '@holdfast/launcher';
+import { requireOk, Child, findEntryPoint, freePorts, httpUrl, until } from '@holdfast/launcher';
 import type { RunningGateway, Settings } from './gateway-cluster.ts';
 
 export const ROOT = dirname(dirname(import.meta.dirname));
@@ -88,7 +88,7 @@ export class ServerProcesses implements AsyncDisposable {
     };
     const child = new Child(spec, (line) => this.log.push(`${name} | ${line}`));
     this.#children.push(child);
-    await until(`${name} is ready`, START_MS, () => answersOk(`${url}/readyz`));
+    await until(`${name} is ready`, START_MS, () => requireOk(`${url}/readyz`));
     return {
       url,
       child,

@@ -9,7 +9,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { answersOk, HOST, until } from '@holdfast/launcher';
+import { requireOk, HOST, until } from '@holdfast/launcher';
 import { ROOT } from '../root.ts';
 import { HttpRows } from './cold/http-rows.ts';
 import { type Figures, printFigures } from './harness/figures.ts';
@@ -54,7 +54,7 @@ async function measure(root: string, isSingle: boolean): Promise<Figures> {
     child.kill();
     await ended;
   });
-  await until('the gateway is ready', START_MS_MAX, () => answersOk(`http://${HOST}:${PORT}/readyz`));
+  await until('the gateway is ready', START_MS_MAX, () => requireOk(`http://${HOST}:${PORT}/readyz`));
   const readyMs = performance.now() - startMs;
   await delay(SETTLE_MS);
   const pids = listProcessTree(child.pid!);

@@ -4,7 +4,7 @@ import { createServer, type Server } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { answersOk, Child, type Ending, until } from '@holdfast/launcher';
+import { requireOk, Child, type Ending, until } from '@holdfast/launcher';
 import { nodeReportSchema, type NodeReport } from '@holdfast/service';
 import { WAIT_MS_MAX, ROOT } from '../../framework/launched-cluster.ts';
 
@@ -68,7 +68,7 @@ export class LocalStatefulSet implements AsyncDisposable {
     const ordinals = Array.from({ length: this.#replicas }, (_, ordinal) => ordinal);
     await Promise.all(
       ordinals.map((ordinal) =>
-        until(`pod ${ordinal} is ready`, 2 * WAIT_MS_MAX, () => answersOk(`${this.#urlOf(ordinal)}/readyz`)),
+        until(`pod ${ordinal} is ready`, 2 * WAIT_MS_MAX, () => requireOk(`${this.#urlOf(ordinal)}/readyz`)),
       ),
     );
   }

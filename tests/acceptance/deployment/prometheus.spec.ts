@@ -2,7 +2,7 @@ import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { copyFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { answersOk, freePorts, until } from '@holdfast/launcher';
+import { requireOk, freePorts, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { DASHBOARDS } from '../../../infra/grafana/source/dashboards.ts';
 import { WAIT_MS_MAX, LaunchedCluster } from '../../framework/launched-cluster.ts';
@@ -68,7 +68,7 @@ describe('a real Prometheus that scrapes a live cluster', skipIf(!hasPrometheus,
       ],
       { stdio: 'ignore' },
     );
-    await until('Prometheus is ready', WAIT_MS_MAX, () => answersOk(`${url}/-/ready`));
+    await until('Prometheus is ready', WAIT_MS_MAX, () => requireOk(`${url}/-/ready`));
     await using db = await connect(cluster.nodesUrl);
     await db.keyspace('default').schedules.put('yearly', { queue: 'reports', cron: '0 0 1 1 *', body: {} });
     // Rates need two scrapes with every kind of work before them.

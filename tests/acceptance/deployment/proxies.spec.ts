@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'nod
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { answersOk, freePorts, until } from '@holdfast/launcher';
+import { requireOk, freePorts, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WAIT_MS_MAX, ROOT, sharedProcess, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { skipIf } from '../../framework/skip-if.ts';
@@ -114,7 +114,7 @@ async function start({ name, files, program, args, frame = (text) => text }: Pro
   }
   running = spawn(program, args, { cwd: folder, stdio: 'inherit' });
   const url = `http://127.0.0.1:${port}`;
-  await until(`${name} serves`, WAIT_MS_MAX, () => answersOk(`${url}/readyz`));
+  await until(`${name} serves`, WAIT_MS_MAX, () => requireOk(`${url}/readyz`));
   return url;
 }
 

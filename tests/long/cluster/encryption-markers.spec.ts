@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { createBackup } from '@holdfast/backup';
 import { backupWorld, openDirectory } from '@holdfast/backup/node';
 import { keyspaceId } from '@holdfast/io';
-import { answersOk, until } from '@holdfast/launcher';
+import { requireOk, until } from '@holdfast/launcher';
 import { DEFAULT_KEYSPACE } from '@holdfast/store';
 import { expect, it, onTestFinished } from 'vitest';
 import { START_MS, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
@@ -49,7 +49,7 @@ async function writeMarkers(isEncrypted: boolean): Promise<readonly string[]> {
       seeds === undefined ? undefined : { HOLDFAST_SEEDS: seeds },
       settings,
     );
-    await until(`node ${id} is ready`, START_MS, () => answersOk(`${node.http}/readyz`));
+    await until(`node ${id} is ready`, START_MS, () => requireOk(`${node.http}/readyz`));
     return node;
   };
 

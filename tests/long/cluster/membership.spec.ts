@@ -1,4 +1,4 @@
-import { answersOk, until } from '@holdfast/launcher';
+import { requireOk, until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
 import { WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { Load } from '../../framework/load.ts';
@@ -7,7 +7,7 @@ import { clusterCommand as cluster, ServerProcesses } from '../../framework/serv
 it('grows from one node to three to five and shrinks to three, under load, and loses nothing', async () => {
   await using processes = new ServerProcesses();
   const first = await processes.startNode(1);
-  await until('the first node is ready', WAIT_MS_MAX, () => answersOk(`${first.http}/readyz`));
+  await until('the first node is ready', WAIT_MS_MAX, () => requireOk(`${first.http}/readyz`));
   const seed = `holdfast://${first.address}`;
   await using load = await Load.start(seed);
   const joiners = [];

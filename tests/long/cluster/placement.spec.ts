@@ -1,4 +1,4 @@
-import { answersOk, until } from '@holdfast/launcher';
+import { requireOk, until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
 import { WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { Http } from '../../framework/http.ts';
@@ -35,13 +35,13 @@ async function poll(
 it('keeps three replicas on five nodes while nodes join, are drained, killed and removed under load', async () => {
   await using processes = new ServerProcesses();
   const first = await processes.startNode(1);
-  await until('the first node is ready', WAIT_MS_MAX, () => answersOk(`${first.http}/readyz`));
+  await until('the first node is ready', WAIT_MS_MAX, () => requireOk(`${first.http}/readyz`));
   // One address is enough, and each node adds itself.
   const joins = { ...SETTINGS, HOLDFAST_SEEDS: first.address };
   const nodes = [first];
   for (const id of [2, 3, 4, 5]) {
     const node = await processes.startNode(id, joins);
-    await until(`node ${id} is ready`, 2 * WAIT_MS_MAX, () => answersOk(`${node.http}/readyz`));
+    await until(`node ${id} is ready`, 2 * WAIT_MS_MAX, () => requireOk(`${node.http}/readyz`));
     nodes.push(node);
   }
   const url = `holdfast://${nodes.map(({ address }) => address).join(',')}`;
@@ -79,7 +79,7 @@ it('keeps three replicas on five nodes while nodes join, are drained, killed and
   rest.find(({ id }) => id === leader)!.child.signal('SIGKILL');
   const left = rest.filter(({ id }) => id !== leader);
   const added = await processes.startNode(6, { ...SETTINGS, HOLDFAST_SEEDS: left[0]!.address });
-  await until('the new node is ready', 2 * WAIT_MS_MAX, () => answersOk(`${added.http}/readyz`));
+  await until('the new node is ready', 2 * WAIT_MS_MAX, () => requireOk(`${added.http}/readyz`));
   await until('its replicas are replaced, too', 3 * WAIT_MS_MAX, () => isPlaced([...left, added]));
   await load.awaitWrites(100);
   await plainLoad.stop();

@@ -5,4 +5,4 @@ export const DERIVES_VALUES = 'holdfast:derives-values';
  * Begins the `$comment` of a subschema with something that decides how its model reads a value, and that no keyword expresses. Any text
  * can follow. A migration has a gap if a subschema gets such a comment, or another one.
  */
-export const READS = 'holdfast:reads ';
+export const READ_RULE_PREFIX = 'holdfast:reads ';

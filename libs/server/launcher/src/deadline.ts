@@ -53,10 +53,3 @@ export async function requireOk(url: string): Promise<true> {
   if (response.ok) return true;
   throw new Error(`${response.status} ${text.slice(0, QUOTED_CHARS_MAX)}`);
 }
-
-/** True once the URL answers 2xx. */
-export async function answersOk(url: string): Promise<boolean> {
-  const response = await fetch(url, { signal: AbortSignal.timeout(2000) });
-  await response.arrayBuffer();
-  return response.ok;
-}

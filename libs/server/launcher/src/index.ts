@@ -8,7 +8,7 @@ export {
   resolveDataDirectory,
   SINGLE_DIRECTORY,
 } from './data-directory.ts';
-export { answersOk, DeadlineError, UnrecoverableError, pause, until } from './deadline.ts';
+export { requireOk, DeadlineError, UnrecoverableError, pause, until } from './deadline.ts';
 export { freeClusterPorts, freePorts } from './free-ports.ts';
 export { findEntryPoint } from './installation.ts';
 export {

@@ -14,7 +14,7 @@ from ._updates import has_model_code
 
 _DERIVES_VALUES = "holdfast:derives-values"
 """The `$comment` of a model whose code can find another value for a missing field than its default."""
-_READS = "holdfast:reads "
+_READ_RULE_PREFIX = "holdfast:reads "
 """Begins a `$comment` that migrations compare, for what decides how a value is read but has no keyword."""
 
 
@@ -114,7 +114,7 @@ def to_json_schema(model: Any) -> Any:
         result = base.dict_schema(self, schema)
         keys = self.generate_inner(schema["keys_schema"]) if "keys_schema" in schema else {}
         kind = keys.get("type", "string")
-        return result if kind == "string" else result | {"$comment": f"{_READS}{kind} keys"}
+        return result if kind == "string" else result | {"$comment": f"{_READ_RULE_PREFIX}{kind} keys"}
 
     def named_tuple_schema(self: Any, schema: Any) -> Any:
         return _name_elements(base.named_tuple_schema(self, schema), schema["fields"])
@@ -139,7 +139,7 @@ def to_json_schema(model: Any) -> Any:
 def _name_elements(described: Any, elements: Any) -> Any:
     """A write has all elements of a named tuple, so their defaults are never needed."""
     names = [element["name"] for element in elements]
-    return described | {"minItems": len(names), "$comment": _READS + ", ".join(names)}
+    return described | {"minItems": len(names), "$comment": _READ_RULE_PREFIX + ", ".join(names)}
 
 
 def _require_tags(part: Any, definitions: Any) -> None:

@@ -1,4 +1,4 @@
-import { answersOk, findEntryPoint, freeClusterPorts, freePorts, HOST } from '@holdfast/launcher';
+import { requireOk, findEntryPoint, freeClusterPorts, freePorts, HOST } from '@holdfast/launcher';
 import { ROOT } from '../../../root.ts';
 import { LoggedChild, waitUntil } from './child.ts';
 import { ROOT_KEY } from './cluster-id.ts';
@@ -22,7 +22,7 @@ export const holdfastHttp: System = {
     const children = [...nodes.children, ...gateways];
     const [address, ...otherAddresses] = gatewayPorts.map((port) => `${HOST}:${port}`);
     for (const one of [address, ...otherAddresses])
-      await waitUntil('the gateway', children, () => answersOk(`http://${one}/readyz`));
+      await waitUntil('the gateway', children, () => requireOk(`http://${one}/readyz`));
     return {
       ...nodes,
       children,
@@ -70,7 +70,7 @@ export const holdfastSingle: System = {
       nodeFlags,
     });
     const address = `${HOST}:${gateway}`;
-    await waitUntil('the process', [child], () => answersOk(`http://${address}/readyz`));
+    await waitUntil('the process', [child], () => requireOk(`http://${address}/readyz`));
     return {
       children: [child],
       target: { kind: 'holdfast-http', address },

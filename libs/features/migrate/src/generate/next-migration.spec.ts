@@ -12,6 +12,7 @@ const object = (properties: object, required = Object.keys(properties)): object 
   properties,
   required,
 });
+const list = (items: object): object => ({ type: 'array', items });
 const withSchema = (schema: object): KeyspaceState => ({ ...EMPTY_KEYSPACE, schema: JSON.stringify(schema) });
 const withIndexes = (...indexes: IndexDeclaration[]): KeyspaceState => ({
   ...EMPTY_KEYSPACE,
@@ -144,7 +145,6 @@ describe('renames', () => {
     ]);
   });
 
-  const list = (items: object): object => ({ type: 'array', items });
   it.each<[string, (field: string) => object]>([
     ['users.x[*].a', (field) => object({ x: list(object({ [field]: TEXT })) })],
     [
@@ -234,7 +234,6 @@ describe('conversions', () => {
     prefixItems: [TEXT, TEXT],
     $comment: `holdfast:reads ${names}`,
   });
-  const list = (items: object): object => ({ type: 'array', items });
   const [short, long] = [object({ a: TEXT }), object({ a: TEXT, b: TEXT })];
 
   it.each<[string, object, object]>([
@@ -366,15 +365,16 @@ describe('defaults', () => {
   });
 
   it('suggests the old one before a conversion, and before the moves within it', () => {
-    expect(
-      evolve(optional({ ...NULLABLE, default: null }), optional({ ...INTEGER, default: 3 }))[0].slice(1, 3),
-    ).toEqual([suggestOld('NULL'), GAP]);
+    expect(evolve(optional({ ...NULLABLE, default: null }), optional({ ...INTEGER, default: 3 }))[0]).toEqual(
+      [setSchema(2), suggestOld('NULL'), GAP],
+    );
     const [old, next] = ['x', 'y'].map((name) =>
       optional({ ...object({ [name]: TEXT }), default: { [name]: '' } }),
     );
-    expect(evolve(old, next, { rename: { 'users.a.x': 'y' } })[0].slice(2, 4)).toEqual([
+    expect(evolve(old, next, { rename: { 'users.a.x': 'y' } })[0].slice(2)).toEqual([
       suggestOld("{'x': ''}"),
       'UPDATE users SET a.y = a.x REMOVE a.x WHERE a.x IS NOT MISSING;',
+      "UPDATE users SET a = {'y': ''} WHERE a IS MISSING;",
     ]);
   });
 

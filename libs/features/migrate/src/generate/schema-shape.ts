@@ -1,7 +1,7 @@
 import { parseVerbatimJson } from '@holdfast/json';
 import { FORMATS, KEYWORDS } from '@holdfast/schema';
 import { badRequest } from '@holdfast/wire';
-import { DERIVES_VALUES, READS } from '../schema-comment.ts';
+import { DERIVES_VALUES, READ_RULE_PREFIX } from '../schema-comment.ts';
 
 /** The work of one comparison. A step compares two subschemas, and the conversion of one takes several. */
 const STEPS_MAX = 50_000;
@@ -21,7 +21,7 @@ export const ANY_MEMBER = '*';
 
 /**
  * A JSON Schema without references, `const`, `oneOf`, boolean schemas, and annotations other than `default` and a comment with
- * {@link READS}. It allows at least what the schema allows.
+ * {@link READ_RULE_PREFIX}. It allows at least what the schema allows.
  */
 export interface Shape {
   readonly [keyword: string]: unknown;
@@ -209,7 +209,7 @@ export class Shapes {
       ([name, value]) =>
         name === 'default' ||
         isRule(name, value) ||
-        (name === '$comment' && typeof value === 'string' && value.startsWith(READS)),
+        (name === '$comment' && typeof value === 'string' && value.startsWith(READ_RULE_PREFIX)),
     );
     const hidesReference = ([name, value]: [string, unknown]): boolean =>
       !WITH_SCHEMAS.includes(name) &&

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { model as toCodec, type ModelSchema } from '@holdfast/client';
 import { badRequest } from '@holdfast/wire';
-import { DERIVES_VALUES, READS } from '../schema-comment.ts';
+import { DERIVES_VALUES, READ_RULE_PREFIX } from '../schema-comment.ts';
 
 type Converter = (options: {
   readonly target: 'draft-2020-12';
@@ -104,7 +104,7 @@ function fitToCodec({ zodSchema, jsonSchema }: ZodPart): void {
   const inputs = listStages(zodSchema)
     .slice(0, -1)
     .filter(({ def }) => def.type !== 'transform');
-  if (inputs.length > 0) jsonSchema['$comment'] = READS + inputs.map(describeInput).join(' ');
+  if (inputs.length > 0) jsonSchema['$comment'] = READ_RULE_PREFIX + inputs.map(describeInput).join(' ');
   // JSON Schema has no flags for patterns, and unlike zod it has no tolerance for multiples.
   if (checks.some(({ _zod }) => /[ims]/.test(_zod.def.pattern?.flags ?? ''))) {
     delete jsonSchema['pattern'];

@@ -3,7 +3,7 @@ import { writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type ClusterView, viewCluster } from '@holdfast/service';
 import { resolveDataDirectory } from '../data-directory.ts';
-import { answersOk, until } from '../deadline.ts';
+import { requireOk, until } from '../deadline.ts';
 import { httpUrl, nodeName, readPorts } from '../layout.ts';
 import { busiestLeader } from '../local-cluster.ts';
 import { parseNodeIds } from '../node-ids.ts';
@@ -99,7 +99,8 @@ async function start(target: string): Promise<void> {
     );
     if (started && runs !== true) return 'ended again; npm start says why';
     started ||= runs === true;
-    return (await answersOk(`${url}/readyz`)) && 'ready';
+    await requireOk(`${url}/readyz`);
+    return 'ready';
   });
   if (outcome !== 'ready') fail(`${name} has ${outcome}`);
   console.log(`${name} is ready`);

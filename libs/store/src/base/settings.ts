@@ -120,10 +120,14 @@ export const DEFAULT_SETTINGS: NodeSettings = {
   buggify: neverBuggify,
 };
 
+/** Limits of the log while the node is idle: only entries that are in no table or that a member is known to need. */
+export const IDLE_LOG_LIMITS = { logKeepBytes: 0, logDiskBytesKeep: 0 } as const;
+
 /**
- * Limits of the log while the disk is nearly full or the node is idle: only entries that are in no table or that a member is known to need.
+ * Limits of the log while the disk is nearly full. The entries of the current segment stay, because dropping them frees no disk space,
+ * and a member that needs a snapshot in their place may have no space for it.
  */
-export const SHORT_LOG_LIMITS = { logKeepBytes: 0, logDiskBytesKeep: 0 } as const;
+export const SHORT_LOG_LIMITS = { logDiskBytesKeep: 0 } as const;
 
 /** Memory of a node without data: the runtime, its threads and their buffers. */
 const EMPTY_NODE_BYTES = 176 * MIB;

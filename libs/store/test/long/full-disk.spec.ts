@@ -90,6 +90,16 @@ function leaderOfMost({ servers }: StoreCluster): Server {
   return servers.reduce((best, server) => (led(server) > led(best) ? server : best));
 }
 
+/** Cuts a server off from the others. Returns the function that ends this. */
+function isolate({ servers, network }: StoreCluster, server: Server): () => void {
+  const { host } = server.machine;
+  const links = servers
+    .filter((other) => other !== server)
+    .flatMap(({ machine }) => [network.link(machine.host, host), network.link(host, machine.host)]);
+  for (const link of links) link.sever();
+  return () => links.forEach((link) => link.heal());
+}
+
 describe('a full disk', () => {
   it('of a leader: another one takes the writes, and the node stays', async () => {
     const world = new World();
@@ -147,6 +157,29 @@ describe('a full disk', () => {
     expect(servers.every(({ node }) => node?.state === 'serving')).toBe(true);
   });
 
+  it('everywhere: a node that has missed a few deletions catches up from the log of a former follower', async () => {
+    const world = new World();
+    await world.pass(3_000);
+    expect(await world.write(20)).toEqual([]);
+    const { servers } = world.cluster;
+    const leave = (bytes: number): void => {
+      for (const { machine } of servers) machine.faults.capacityBytes = machine.disk.usedBytes + bytes;
+    };
+    leave(48 * 1024);
+    await world.until(() => servers.every(({ node }) => node?.status().isShortOfSpace === true));
+    const behind = servers.find((server) => server !== leaderOfMost(world.cluster))!;
+    const healBehind = isolate(world.cluster, behind);
+    await world.delete(3);
+    // A node that is short of space flushes within this time.
+    await world.pass(25_000);
+    leave(0);
+    healBehind();
+    isolate(world.cluster, leaderOfMost(world.cluster));
+    await world.pass(10_000);
+    expect(behind.node?.status().ready).toBe(true);
+    expect(await world.read()).toBe(world.written - 3);
+  });
+
   it('that copies on write: the log waits for room in its own segment, and no node ends', async () => {
     const world = new World();
     await world.pass(3_000);
@@ -171,18 +204,13 @@ describe('a full disk', () => {
     async function behind(): Promise<{ world: World; server: Server; heal: () => void }> {
       const world = new World(LOG);
       await world.pass(3_000);
-      const { servers, network } = world.cluster;
-      const server = servers.find((other) => other !== leaderOfMost(world.cluster))!;
-      const { host } = server.machine;
-      const links = servers
-        .filter((other) => other !== server)
-        .flatMap(({ machine }) => [network.link(machine.host, host), network.link(host, machine.host)]);
-      for (const link of links) link.sever();
+      const server = world.cluster.servers.find((other) => other !== leaderOfMost(world.cluster))!;
+      const heal = isolate(world.cluster, server);
       // Until the leader notices it, it would begin a snapshot of the little that it has by then.
       expect(await world.write(1)).toEqual([]);
       await world.pass(2_000);
       expect(await world.write(600)).toEqual([]);
-      return { world, server, heal: () => links.forEach((link) => link.heal()) };
+      return { world, server, heal };
     }
 
     /** The node stays up, the others serve, and it gets its snapshot when there is space. */

@@ -1,5 +1,5 @@
 import type { TreeEvent } from '@holdfast/lsm';
-import { SHORT_LOG_LIMITS } from '../../base/settings.ts';
+import { IDLE_LOG_LIMITS, SHORT_LOG_LIMITS } from '../../base/settings.ts';
 import type { DiskSpaceMonitor } from './disk-space-monitor.ts';
 import type { IdleReclaimer } from './idle-reclaimer.ts';
 import type { NodeContext } from '../../base/node-context.ts';
@@ -57,7 +57,10 @@ export class LogCompaction implements Service {
     const log = this.#log;
     const { tree, settings } = this.#context;
     const { isIdle } = this.#idleReclaimer;
-    const limits = this.#diskSpace.isShort || isIdle ? { ...settings, ...SHORT_LOG_LIMITS } : settings;
+    const limits = {
+      ...settings,
+      ...(this.#diskSpace.isShort ? SHORT_LOG_LIMITS : isIdle && IDLE_LOG_LIMITS),
+    };
     const isLarge = log.uncompressedBytes > limits.logDiskBytesKeep;
     const pinned = new Map(isLarge ? log.pinning() : []);
     const isFull = log.uncompressedBytes > limits.logDiskBytesMax;

@@ -80,6 +80,15 @@ def connection() -> dict[str, str]:
     return os.environ | {"HOLDFAST_URL": os.environ["GATEWAY_URL"], "HOLDFAST_TOKEN": os.environ["TOKEN"]}
 
 
+def generate_change(db: Client, name: str, old: type, new: type) -> str:
+    """Creates a keyspace with one model, and returns the first migration to another."""
+    records = f"{name}_records"
+    files = db.migrations.compare({name: {"model": old}}, {}, keyspace=records).files
+    db.migrate(files, keyspace=records)
+    generated = db.migrations.compare({name: {"model": new}}, files, keyspace=records).files
+    return generated[f"0002_change_{name}.sql"]
+
+
 def test_has_the_schema_of_the_codec_and_backfills_defaults_in_its_form(db: Client, name: str) -> None:
     files: dict[str, str] = {}
 
@@ -183,13 +192,8 @@ def test_requires_all_elements_of_a_named_tuple(db: Client, name: str) -> None:
     ],
 )
 def test_has_a_gap_for_values_that_are_read_differently(db: Client, name: str, old: Any, new: Any) -> None:
-    files: dict[str, str] = {}
-    for kind in (old, new):
-        if files:
-            db.migrate(files, keyspace=f"{name}_records")
-        declaration: Declaration = {name: {"model": create_model("User", a=(kind, ...))}}
-        files.update(db.migrations.compare(declaration, files, keyspace=f"{name}_records").files)
-    assert f"todo Convert the values of {name}.a " in files[f"0002_change_{name}.sql"]
+    before, after = (create_model("User", a=(kind, ...)) for kind in (old, new))
+    assert f"todo Convert the values of {name}.a " in generate_change(db, name, before, after)
 
 
 class Home(Address):
@@ -205,11 +209,7 @@ def test_requires_the_tags_of_a_union_so_that_rows_without_them_get_a_gap(db: Cl
         total: Decimal
         address: Annotated[Home | Office, Field(discriminator="kind")] | None = None
 
-    records = f"{name}_records"
-    files = dict(db.migrations.compare({name: {"model": Order}}, {}, keyspace=records).files)
-    db.migrate(files, keyspace=records)
-    generated = db.migrations.compare({name: {"model": Tagged}}, files, keyspace=records).files
-    assert f"todo Convert the values of {name}.address " in generated[f"0002_change_{name}.sql"]
+    assert f"todo Convert the values of {name}.address " in generate_change(db, name, Order, Tagged)
 
 
 def test_accepts_the_overlapping_alternatives_between_which_a_function_chooses(db: Client, name: str) -> None:
@@ -223,13 +223,9 @@ def test_accepts_the_overlapping_alternatives_between_which_a_function_chooses(d
 
 
 def test_asks_before_it_stores_a_none_that_a_new_validator_would_replace(db: Client, name: str) -> None:
-    records = f"{name}_records"
     old = create_model("User", nick=(str | None, None))
     new = create_model("User", nick=(Annotated[str | None, BeforeValidator(str)], None))
-    files = dict(db.migrations.compare({name: {"model": old}}, {}, keyspace=records).files)
-    db.migrate(files, keyspace=records)
-    generated = db.migrations.compare({name: {"model": new}}, files, keyspace=records).files
-    lines = generated[f"0002_change_{name}.sql"].splitlines()[2:]
+    lines = generate_change(db, name, old, new).splitlines()[2:]
     assert {line.split()[1] for line in lines} == {"holdfast:todo"}
 
 
@@ -245,13 +241,8 @@ class Aliased(Address):
 
 @pytest.mark.parametrize("kind", [Checked, Aliased, Annotated[NextAddress, BeforeValidator(lambda own: own)]])
 def test_asks_before_it_stores_a_default_that_code_could_replace(db: Client, name: str, kind: Any) -> None:
-    files: dict[str, str] = {}
-    for address in (Address, kind):
-        if files:
-            db.migrate(files, keyspace=f"{name}_records")
-        declaration: Declaration = {name: {"model": create_model("User", address=(address, ...))}}
-        files.update(db.migrations.compare(declaration, files, keyspace=f"{name}_records").files)
-    [line] = files[f"0002_change_{name}.sql"].splitlines()[2:]
+    old, new = (create_model("User", address=(address, ...)) for address in (Address, kind))
+    [line] = generate_change(db, name, old, new).splitlines()[2:]
     assert line.startswith("-- holdfast:todo ")
     assert "SET address.country = 'CH'" in line
 
@@ -262,11 +253,7 @@ def test_an_unknown_default_is_a_gap_and_a_serializer_decides_the_type(db: Clien
         paid: Annotated[AwareDatetime, PlainSerializer(lambda at: int(at.timestamp()))] = NEW_YEAR
         fee: Annotated[Decimal, PlainSerializer(str, return_type=str)] | None = None
 
-    records = f"{name}_records"
-    files = dict(db.migrations.compare({name: {"model": Order}}, {}, keyspace=records).files)
-    db.migrate(files, keyspace=records)
-    generated = db.migrations.compare({name: {"model": Paid}}, files, keyspace=records).files
-    lines = generated[f"0002_change_{name}.sql"].splitlines()[2:]
+    lines = generate_change(db, name, Order, Paid).splitlines()[2:]
     assert [line.split(":")[1] for line in lines] == [
         f"todo Give {name}.{field} a value" for field in ("token", "paid")
     ]

@@ -260,6 +260,22 @@ describe('conversions', () => {
     expect(evolve(object({ x: old }), object({ x: next }))[0]).toEqual([setSchema(2), GAP]);
   });
 
+  it('allows any value between two intersections, because a row can have fields of both', () => {
+    const [old, next] = [TEXT, INTEGER].map((b) => object({ x: { allOf: [short, object({ b })] } }));
+    const { files } = change(withSchema(old), withSchema(next));
+    expect(JSON.parse(files['0002_users.json'])).toEqual(object({ x: {} }));
+  });
+
+  it('removes no field from an object that must pass further rules when it is read', () => {
+    const [old, next] = [long, short].map((one) =>
+      object({ x: { ...one, $comment: 'holdfast:reads a, b' } }),
+    );
+    expect(evolve(old, next, { drop: ['users.x.b'] }).flat()).not.toContainEqual(
+      expect.stringMatching(/^UPDATE/),
+    );
+    expect(evolve(old, next, { drop: ['users.x.b'] })[0]).toEqual([setSchema(2), GAP]);
+  });
+
   it.each<[string, object, object]>([
     ['another tag', mail, { anyOf: [sms, mail] }],
     ['null', { anyOf: [long, short] }, { anyOf: [long, short, { type: 'null' }] }],

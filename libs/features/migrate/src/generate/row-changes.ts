@@ -69,7 +69,8 @@ export function listRowChanges(
   /** @param oldPath differs from `path` within a renamed object */
   function compare(old: Shape, next: Shape, path: readonly string[], oldPath: readonly string[]): void {
     const [a, b] = [old, next].map((shape) => shapes.findOnlyObject(shape));
-    const hasFields = a?.properties !== undefined && b?.properties !== undefined;
+    // No statement is known to satisfy a rule that only a comment describes, such as the input of a pipe.
+    const hasFields = a?.properties !== undefined && b?.properties !== undefined && !('$comment' in b);
     const [oldRest, nextRest] = [old, next].map((shape): Shape =>
       hasFields ? { anyOf: shapes.listChoices(shape).map(withoutFields) } : shape,
     );

@@ -70,11 +70,6 @@ describe('a cluster that speaks TLS and asks for a token', () => {
     // Only the first node is reachable.
     network.connect = (address) => open(address === cluster.addresses[0] ? address : '127.0.0.1:1');
     await db.cluster.change({ drain: [nodeId(1)] });
-    await expect
-      .poll(() => [...cluster.nodes[0].ranges.values()].some(({ isLeader }) => isLeader), {
-        timeout: LONG_DEADLINE_MS,
-      })
-      .toBe(false);
     await using client = new DirectClient({
       network,
       clock: new SystemClock(),
@@ -86,9 +81,13 @@ describe('a cluster that speaks TLS and asks for a token', () => {
     });
     const texts = client.keyspace<string>('default');
     const large = 'x'.repeat(900_000);
-    await texts.set('zz', large, { idempotencyKey: 'relayed' });
+    // A drained node can still win an election, and then serves writes itself until it has handed the range over again.
+    const write = async () => {
+      await texts.set('zz', large, { idempotencyKey: crypto.randomUUID() });
+      return client.topology?.relayed.map(({ via }) => via);
+    };
+    await expect.poll(write, { timeout: LONG_DEADLINE_MS }).toContain(1);
     expect((await texts.get('zz'))?.value).toBe(large);
-    expect(client.topology?.relayed.map(({ via }) => via)).toContain(1);
   });
 
   it('takes the old token of a change as well', async () => {

@@ -70,7 +70,7 @@ export function addGenerateCommands(addCommand: (name: string) => Command, outpu
         output.note('replace each comment "-- holdfast:todo" before you apply its migration');
       if (decisions.rename.length > 0 && result.files.length > 0)
         output.note('a rename needs downtime: stop the application, and apply it with --on-request');
-      if (obstacles.length + result.differences.length === 0) output.line('nothing differs');
+      if (obstacles.length + result.files.length === 0) output.line('nothing differs');
     });
 
   add('check', 'exits with 1 if the declaration, the migrations and the cluster differ').action(

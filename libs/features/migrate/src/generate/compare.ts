@@ -63,6 +63,7 @@ export async function compareDeclaration(
   const versions = new Set(migrations.map(({ version }) => version));
   const obstacles = states.flatMap(({ version, file, state }) => {
     if (!versions.has(version)) return [`The cluster has the migration ${file}, whose file is missing.`];
+    if (state === 'in_doubt') return [`The migration ${file} is in doubt. Mark it with "migrate resolve".`];
     return state === 'applied' ? [] : [`The migration ${file} is not applied.`];
   });
   const [declared, written, cluster] = [
@@ -70,7 +71,7 @@ export async function compareDeclaration(
     new Map(replay(migrations)),
     new Map<string, KeyspaceState>(),
   ];
-  const violated: string[] = [];
+  const unvalidated: string[] = [];
   const byName = new Map(keyspaces.map((keyspace) => [keyspace.name, keyspace]));
   if (byName.size < keyspaces.length) throw badRequest('the declaration has a keyspace twice');
   // Other requests get their turn during the read between two keyspaces.
@@ -88,10 +89,13 @@ export async function compareDeclaration(
     if (ofFiles !== undefined)
       written.set(name, { ...ofFiles, schema: toState({ name, schema: ofFiles.schema }).schema });
     if (existing !== undefined) cluster.set(name, existing);
-    if (existing?.isViolated === true)
-      violated.push(
-        `Rows of ${name} violate its schema. Repair them, and run "holdfast schema validate ${name}".`,
-      );
+    if (existing?.invalidRows === undefined) continue;
+    const command = `"holdfast schema validate ${name}"`;
+    unvalidated.push(
+      existing.invalidRows > 0
+        ? `Rows of ${name} violate its schema. Repair them, and run ${command}.`
+        : `The rows of ${name} are not validated yet. Run ${command}, which waits for the result.`,
+    );
   }
   const { revalidated, ...generated } =
     obstacles.length > 0
@@ -119,14 +123,15 @@ export async function compareDeclaration(
     } while (after !== undefined && mayCount?.() === true);
     violations.push({ keyspace, rows, invalidRows, complete: after === undefined });
   }
-  return { ...generated, differences: [...generated.differences, ...violated], violations };
+  return { ...generated, differences: [...generated.differences, ...unvalidated], violations };
 }
 
+/** @returns `invalidRows`: those found so far; undefined if there is no schema, or all rows are known to be valid */
 async function readState(
   client: ComparedCluster,
   name: string,
   call: CallOptions,
-): Promise<(KeyspaceState & { readonly isViolated: boolean }) | undefined> {
+): Promise<(KeyspaceState & { readonly invalidRows: number | undefined }) | undefined> {
   const info = await client.keyspaces.describe(name, call);
   if (info?.state !== 'active') return undefined;
   const [schema, indexes] =
@@ -137,7 +142,7 @@ async function readState(
   return {
     settings: toSettings(info),
     schema: schema?.source,
-    isViolated: schema?.state === 'validating' && schema.invalidRows > 0,
+    invalidRows: schema?.state === 'validating' ? schema.invalidRows : undefined,
     indexes: new Map(usable.map((index) => [index.name, formatIndex(name, index)])),
   };
 }

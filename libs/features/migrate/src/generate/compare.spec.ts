@@ -1,39 +1,45 @@
-import type { KeyspaceInfo, SchemaInfo } from '@holdfast/client';
+import type { IndexInfo, KeyspaceInfo, MigrationState, SchemaInfo } from '@holdfast/client';
 import { expect, it } from 'vitest';
 import { readMigrations } from '../migration-files.ts';
-import { compareDeclaration, type ComparedCluster, type ComparisonRequest } from './compare.ts';
+import { compareDeclaration, type ComparedCluster } from './compare.ts';
 
 const SCHEMA = '{"type":"object"}';
-const FILES = [
-  { name: '1.sql', text: `CREATE KEYSPACE t; ALTER KEYSPACE t SET SCHEMA '${SCHEMA}' NOT VALID` },
-];
+const INDEX = { name: 'i', fields: [{ path: 'a', order: 'asc' }] } as const;
+const TEXT = `CREATE KEYSPACE t; ALTER KEYSPACE t SET SCHEMA '${SCHEMA}'; CREATE INDEX i ON t (a)`;
 
-/** Compares a declaration with files and a cluster that have the same schema. */
-function compare(validation: Partial<SchemaInfo>, state: ComparisonRequest['states'][number]['state']) {
+interface States {
+  readonly schema?: Partial<SchemaInfo>;
+  readonly index?: IndexInfo['state'];
+  readonly migration?: MigrationState['state'];
+}
+
+/** What a comparison reports if the declaration, the files and the cluster have the same definitions. */
+async function compare({ schema, index = 'ready', migration = 'applied' }: States): Promise<string> {
   const cluster: ComparedCluster = {
     keyspaces: { describe: () => Promise.resolve({ state: 'active', replication: 'raft' } as KeyspaceInfo) },
-    indexes: { list: () => Promise.resolve([]) },
+    indexes: { list: () => Promise.resolve([{ ...INDEX, state: index } as unknown as IndexInfo]) },
     schemas: {
-      describe: () => Promise.resolve({ source: SCHEMA, ...validation } as SchemaInfo),
+      describe: () => Promise.resolve({ source: SCHEMA, state: 'valid', ...schema } as SchemaInfo),
       check: () => Promise.reject(new Error('no rows are counted')),
     },
   };
-  const migrations = readMigrations(FILES);
-  const states = migrations.map(({ version, file }) => ({ version, file, state }));
-  return compareDeclaration(cluster, { keyspaces: [{ name: 't', schema: SCHEMA }], migrations, states }, {});
+  const migrations = readMigrations([{ name: '1.sql', text: TEXT }]);
+  const states = migrations.map(({ version, file }) => ({ version, file, state: migration }));
+  const keyspaces = [{ name: 't', schema: SCHEMA, indexes: [INDEX] }];
+  const { obstacles, differences } = await compareDeclaration(cluster, { keyspaces, migrations, states }, {});
+  return [...obstacles, ...differences].join(' ');
 }
 
-it.each<[Partial<SchemaInfo>, readonly string[]]>([
-  [{ state: 'valid', invalidRows: 0 }, []],
-  [{ state: 'validating', invalidRows: 1 }, ['Rows of t violate its schema.']],
-  [{ state: 'validating', invalidRows: 0 }, ['The rows of t are not validated yet.']],
-])('finds no difference only if all rows are known to be valid: %j', async (validation, expected) => {
-  const { obstacles, differences } = await compare(validation, 'applied');
-  expect([...obstacles, ...differences].map((text) => text.slice(0, text.indexOf('.') + 1))).toEqual(
-    expected,
-  );
+it('reports nothing if the schema is valid, the index is ready, and the migration is applied', async () => {
+  expect(await compare({})).toBe('');
 });
 
-it('tells a migration in doubt from a pending one', async () => {
-  expect((await compare({}, 'in_doubt')).obstacles).toEqual([expect.stringContaining('migrate resolve')]);
+it.each<[States, string]>([
+  [{ schema: { state: 'validating', invalidRows: 1 } }, 'Rows of t violate its schema.'],
+  [{ schema: { state: 'validating', invalidRows: 0 } }, 'The rows of t are not validated yet.'],
+  [{ index: 'building' }, 'The index i of t is not ready yet.'],
+  [{ index: 'failed' }, 'The index i of t has failed.'],
+  [{ migration: 'in_doubt' }, 'The migration 1.sql is in doubt.'],
+])('reports any other state: %j', async (states, expected) => {
+  expect(await compare(states)).toContain(expected);
 });

@@ -1,4 +1,12 @@
-import type { CallOptions, Indexes, Keyspaces, MigrationState, Schemas } from '@holdfast/client';
+import type {
+  CallOptions,
+  Indexes,
+  IndexInfo,
+  Keyspaces,
+  MigrationState,
+  SchemaInfo,
+  Schemas,
+} from '@holdfast/client';
 import { CostError } from '@holdfast/expression';
 import { DefinitionError, PathError } from '@holdfast/index';
 import { QueryError } from '@holdfast/query';
@@ -71,7 +79,7 @@ export async function compareDeclaration(
     new Map(replay(migrations)),
     new Map<string, KeyspaceState>(),
   ];
-  const unvalidated: string[] = [];
+  const problems: string[] = [];
   const byName = new Map(keyspaces.map((keyspace) => [keyspace.name, keyspace]));
   if (byName.size < keyspaces.length) throw badRequest('the declaration has a keyspace twice');
   // Other requests get their turn during the read between two keyspaces.
@@ -89,13 +97,7 @@ export async function compareDeclaration(
     if (ofFiles !== undefined)
       written.set(name, { ...ofFiles, schema: toState({ name, schema: ofFiles.schema }).schema });
     if (existing !== undefined) cluster.set(name, existing);
-    if (existing?.invalidRows === undefined) continue;
-    const command = `"holdfast schema validate ${name}"`;
-    unvalidated.push(
-      existing.invalidRows > 0
-        ? `Rows of ${name} violate its schema. Repair them, and run ${command}.`
-        : `The rows of ${name} are not validated yet. Run ${command}, which waits for the result.`,
-    );
+    problems.push(...(existing?.problems ?? []));
   }
   const { revalidated, ...generated } =
     obstacles.length > 0
@@ -123,15 +125,14 @@ export async function compareDeclaration(
     } while (after !== undefined && mayCount?.() === true);
     violations.push({ keyspace, rows, invalidRows, complete: after === undefined });
   }
-  return { ...generated, differences: [...generated.differences, ...unvalidated], violations };
+  return { ...generated, differences: [...generated.differences, ...problems], violations };
 }
 
-/** @returns `invalidRows`: those found so far; undefined if there is no schema, or all rows are known to be valid */
 async function readState(
   client: ComparedCluster,
   name: string,
   call: CallOptions,
-): Promise<(KeyspaceState & { readonly invalidRows: number | undefined }) | undefined> {
+): Promise<(KeyspaceState & { readonly problems: readonly string[] }) | undefined> {
   const info = await client.keyspaces.describe(name, call);
   if (info?.state !== 'active') return undefined;
   const [schema, indexes] =
@@ -142,9 +143,32 @@ async function readState(
   return {
     settings: toSettings(info),
     schema: schema?.source,
-    invalidRows: schema?.state === 'validating' ? schema.invalidRows : undefined,
+    problems: listProblems(name, schema, indexes),
     indexes: new Map(usable.map((index) => [index.name, formatIndex(name, index)])),
   };
+}
+
+/** Equal definitions do not show that the rows satisfy them. Only a valid schema and a ready index do, so any other state is reported. */
+function listProblems(
+  keyspace: string,
+  schema: SchemaInfo | undefined,
+  indexes: readonly IndexInfo[],
+): readonly string[] {
+  const problems = indexes
+    .filter(({ state }) => state !== 'ready' && state !== 'dropping')
+    .map(({ name, state }) =>
+      state === 'failed'
+        ? `The index ${name} of ${keyspace} has failed. Repair the rows, and run "holdfast index rebuild ${keyspace} ${name}".`
+        : `The index ${name} of ${keyspace} is not ready yet.`,
+    );
+  if (schema === undefined || schema.state === 'valid') return problems;
+  const command = `"holdfast schema validate ${keyspace}"`;
+  return [
+    schema.invalidRows > 0
+      ? `Rows of ${keyspace} violate its schema. Repair them, and run ${command}.`
+      : `The rows of ${keyspace} are not validated yet. Run ${command}, which waits for the result.`,
+    ...problems,
+  ];
 }
 
 /** Checks a declared keyspace, and gives its parts the form in which the cluster reports them. */

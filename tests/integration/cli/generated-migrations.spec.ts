@@ -68,6 +68,7 @@ it.each([
   { settings: { ttl: 1 } },
   { schema: { typo: 1 } },
   { indexes: { i: { fields: ['$.a'] } } },
+  { indexes: { i: { fields: ['mail'], unique: true, global: true } } },
 ])('refuses a keyspace with %j', async (more) => {
   expect((await declare(['mail', 'nick'], more)('new')).err).toMatch(
     /HF_(BAD_REQUEST|SCHEMA_INVALID|INDEX_INVALID)/,

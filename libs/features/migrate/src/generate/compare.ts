@@ -175,6 +175,10 @@ function listProblems(
 function toState({ name, schema, indexes = [], settings = {} }: DeclaredKeyspace): KeyspaceState {
   if (settings.replication === 'leaderless' && (schema !== undefined || indexes.length > 0))
     throw badRequest(`${name}: a leaderless keyspace has neither a schema nor indexes`);
+  if (indexes.some((index) => index.unique === true && index.global === true))
+    throw new HoldfastError('HF_INDEX_INVALID', {
+      detail: `${name}: an index is unique or global, not both`,
+    });
   try {
     const statements = new Map(indexes.map((index) => [index.name, formatIndex(name, index)]));
     if (statements.size < indexes.length) throw badRequest(`${name}: the declaration has an index twice`);

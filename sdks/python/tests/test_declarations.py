@@ -21,12 +21,14 @@ from pydantic import (
     AfterValidator,
     AliasChoices,
     AwareDatetime,
+    Base64Str,
     BaseModel,
     BeforeValidator,
     Discriminator,
     Field,
     PlainSerializer,
     SecretStr,
+    StringConstraints,
     Tag,
     create_model,
     model_serializer,
@@ -188,6 +190,10 @@ def test_requires_all_elements_of_a_named_tuple(db: Client, name: str) -> None:
         (NamedTuple("At", [("lat", int), ("lon", int)]), NamedTuple("At", [("lon", int), ("lat", int)])),
         (Address, NextAddress | Address),
         (dict[str, int], dict[int, int]),
+        (str, timedelta),
+        (str, Base64Str),
+        (str, Annotated[str, StringConstraints(to_lower=True)]),
+        (Decimal, Annotated[Decimal, Field(decimal_places=0)]),
         (dict[str, str], create_model("Look", theme=(str, "light"))),
     ],
 )
@@ -202,6 +208,35 @@ class Home(Address):
 
 class Office(Address):
     kind: Literal["office"] = "office"
+
+
+def test_has_a_gap_if_the_running_version_forbids_a_new_field(db: Client, name: str) -> None:
+    class Strict(BaseModel, extra="forbid"):
+        city: str
+
+    class NextStrict(Strict):
+        country: str = "CH"
+
+    class Old(BaseModel):
+        address: Strict
+
+    class New(BaseModel):
+        address: NextStrict
+        fee: int = 1
+
+    lines = generate_change(db, name, Old, New).splitlines()
+    assert lines[0].startswith(
+        f"-- holdfast:todo A strict model cannot read rows with {name}.address.country, w"
+    )
+    assert [line.split()[0] for line in lines[1:]] == ["ALTER", "UPDATE", "UPDATE"]
+
+
+def test_refuses_a_model_that_does_not_read_its_aliases(db: Client, name: str) -> None:
+    class ByName(BaseModel, validate_by_name=True, validate_by_alias=False):
+        first_name: str = Field(alias="firstName")
+
+    with fails("HF_BAD_REQUEST"):
+        db.migrations.compare({name: {"model": ByName}}, {}, keyspace=f"{name}_records")
 
 
 def test_requires_the_tags_of_a_union_so_that_rows_without_them_get_a_gap(db: Client, name: str) -> None:

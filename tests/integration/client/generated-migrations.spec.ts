@@ -30,6 +30,7 @@ const SCALARS = {
   flag: [z.boolean(), [true, false]],
   two: [z.enum(['a', 'b']), ['a', 'b']],
   three: [z.enum(['a', 'b', 'c']), ['c', 'a']],
+  upper: [z.enum(['A', 'B']), ['B', 'A']],
   time: [z.iso.datetime(), ['2026-01-02T03:04:05Z']],
 } as const;
 const MODES = ['required', 'optional', 'nullable', 'default', 'default'] as const;
@@ -420,6 +421,19 @@ it.for<[string, Compose]>([
     { kind: 'mail', old: 1, p: 3 },
     { kind: 'mail', p: 1, q: 2, old: 3 },
   ]);
+});
+
+it('accepts rows that are half converted while all values of an enum are replaced', async () => {
+  const app = createApplication();
+  await app.generate({ model: z.object({ role: z.enum(['user']) }) });
+  await app.migrate();
+  for (const key of ['1', '2']) await app.rows.set(key, { role: 'user' });
+  const model = z.object({ role: z.enum(['USER']), plan: z.string().default('free') });
+  await app.generate({ model }, {}, `UPDATE ${app.name} SET role = UPPER(role) WHERE TRUE;`);
+  await app.migrate();
+  await app.rows.update('1', { role: 'user', plan: 'paid' });
+  await app.migrate(true);
+  expect(await app.read()).toEqual(['paid', 'free'].map((plan) => ({ role: 'USER', plan })));
 });
 
 it('refuses a model whose fields are unknown', async () => {

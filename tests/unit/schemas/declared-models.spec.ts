@@ -129,6 +129,23 @@ it('says so if code gets an object before its fields do', async () => {
   );
 });
 
+it('marks the objects that refuse to read unknown fields', async () => {
+  const Strict = z.strictObject({ a: z.int() });
+  const { properties } = (await toJsonSchema(
+    z.object({
+      strict: Strict,
+      extended: Strict.extend({ b: z.int() }).describe('B').optional(),
+      never: z.object({}).catchall(z.never()),
+      stripped: Strict.strip(),
+      loose: Strict.loose(),
+    }),
+  )) as { readonly properties: Readonly<Record<string, { readonly $comment?: string }>> };
+  const marked = Object.keys(properties).filter(
+    (name) => properties[name].$comment === 'holdfast:reads strictly',
+  );
+  expect(marked).toEqual(['strict', 'extended', 'never']);
+});
+
 it('has no default for a field that only coerces, or is only annotated with one', async () => {
   const schema = await toJsonSchema(
     z.object({ a: z.coerce.string(), b: z.int().optional().meta({ default: 1 }) }),

@@ -2,10 +2,8 @@ import type { ApplyMigrationsOptions, MigrationState } from '@holdfast/client';
 import { badRequest, HoldfastError } from '@holdfast/wire';
 import { checkFiles, listUsedKeyspaces, type MigrationRecord } from './history.ts';
 import type { Migration } from './migration-files.ts';
+import { formatList } from './name-list.ts';
 import type { History } from './records.ts';
-
-/** Most migrations that an error names. */
-const NAMED_MAX = 20;
 
 /** A migration that has a file, a record that has begun, or both. */
 export interface Entry {
@@ -121,12 +119,6 @@ export function refuseDoubts(states: readonly MigrationState[]): void {
   throw conflictError(
     `after a restore or a new creation of ${formatList(keyspaces)}, these migrations are in doubt: ${formatList(doubts.map(({ file }) => file))}. Look at the data, and mark each of them with "migrate resolve --applied <numbers> --pending <numbers>"`,
   );
-}
-
-/** Names for an error, of which the first ones are enough. */
-export function formatList(names: readonly string[]): string {
-  const rest = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : '';
-  return names.slice(0, NAMED_MAX).join(', ') + rest;
 }
 
 /** An error that no retry resolves, because an operator has to act. */

@@ -7,7 +7,8 @@ import type { MigrateOptions } from './migrate-options.ts';
 import type { MigrationClient } from './migration-client.ts';
 import type { Migration } from './migration-files.ts';
 import { busyError, overtakenError, tryLock } from './migration-lock.ts';
-import { conflictError, type Entry, formatList, listEntries } from './plan.ts';
+import { formatList } from './name-list.ts';
+import { conflictError, type Entry, listEntries } from './plan.ts';
 import { type History, readHistory, RECORD_PREFIX } from './records.ts';
 import { remember } from './restores.ts';
 

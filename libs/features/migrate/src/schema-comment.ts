@@ -6,3 +6,6 @@ export const DERIVES_VALUES = 'holdfast:derives-values';
  * can follow. A migration has a gap if a subschema gets such a comment, or another one.
  */
 export const READ_RULE_PREFIX = 'holdfast:reads ';
+
+/** Begins the `$comment` of an object whose model refuses to read an unknown field. `additionalProperties` only describes what it writes. */
+export const READS_STRICTLY = `${READ_RULE_PREFIX}strictly`;

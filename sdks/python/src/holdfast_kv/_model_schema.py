@@ -13,9 +13,13 @@ from ._models import SetElements, dump
 from ._updates import has_model_code
 
 _DERIVES_VALUES = "holdfast:derives-values"
-"""The `$comment` of a model whose code can find another value for a missing field than its default."""
+"""Ends the `$comment` of a model whose code can find another value for a missing field than its default."""
 _READ_RULE_PREFIX = "holdfast:reads "
 """Begins a `$comment` that migrations compare, for what decides how a value is read but has no keyword."""
+_READS_STRICTLY = f"{_READ_RULE_PREFIX}strictly"
+"""Begins the `$comment` of an object whose model refuses to read an unknown field."""
+_WITHOUT_KEYWORD = ("max_digits", "decimal_places", "to_lower", "to_upper", "strip_whitespace")
+"""The constraints of core schemas that pydantic 2.14 leaves out of the JSON Schema of a stored value."""
 
 
 def to_json_schema(model: Any) -> Any:
@@ -82,6 +86,8 @@ def to_json_schema(model: Any) -> Any:
         except core.PydanticOmit:
             # `SkipJsonSchema` hides a part from the readers of an API, but it is still stored.
             return {"type": "null"} if schema["type"] == "none" else {}
+        if constraints := [f"{key}={schema[key]}" for key in _WITHOUT_KEYWORD if schema.get(key) is not None]:
+            result = result | {"$comment": _READ_RULE_PREFIX + ", ".join(constraints)}
         derives_values |= _can_derive(schema, result)
         serializer = schema.get("serialization") or {}
         if "function" in serializer and not _is_of_pydantic(serializer["function"]):
@@ -91,6 +97,8 @@ def to_json_schema(model: Any) -> Any:
             return own if own in ({}, result) else {"anyOf": [result, own]}
         if not schema["type"].endswith("-field"):
             return result
+        if "validation_alias" in schema and (configs[-1] or {}).get("validate_by_alias") is False:
+            raise TypeError("a field is stored under its alias, so validate_by_alias must not be False")
         result.pop("default", None)
         default = {} if schema.get("serialization_exclude") else find_default(self, schema["schema"])
         # The form in which a serializer would store a default is unknown.
@@ -132,8 +140,13 @@ def to_json_schema(model: Any) -> Any:
         result = model.model_json_schema(schema_generator=generator)
     except Exception as error:
         raise bad_request(f"the model {model.__name__} has no JSON Schema: {error!r}") from error
-    _require_tags(result, result.get("$defs", {}))
-    return result | {"$comment": _DERIVES_VALUES} if derives_values else result
+    for part in _list_objects(result):
+        _require_tags(part, result.get("$defs", {}))
+        if part.get("additionalProperties") is False and "properties" in part:
+            part["$comment"] = _READS_STRICTLY
+    if derives_values:
+        result["$comment"] = f"{result.get('$comment', '')} {_DERIVES_VALUES}".lstrip()
+    return result
 
 
 def _name_elements(described: Any, elements: Any) -> Any:
@@ -142,9 +155,16 @@ def _name_elements(described: Any, elements: Any) -> Any:
     return described | {"minItems": len(names), "$comment": _READ_RULE_PREFIX + ", ".join(names)}
 
 
+def _list_objects(part: Any) -> list[Any]:
+    """All objects within a JSON value, including itself."""
+    inner = part.values() if isinstance(part, dict) else part if isinstance(part, list) else ()
+    found = [one for each in inner for one in _list_objects(each)]
+    return [part, *found] if isinstance(part, dict) else found
+
+
 def _require_tags(part: Any, definitions: Any) -> None:
     """Pydantic 2.14 describes a tag with a default as optional, but cannot read a document without it."""
-    if isinstance(part, dict) and isinstance(part.get("oneOf"), list) and "discriminator" in part:
+    if isinstance(part.get("oneOf"), list) and "discriminator" in part:
         tag, pending = part["discriminator"]["propertyName"], list(part["oneOf"])
         while pending:
             choice = pending.pop()
@@ -153,8 +173,6 @@ def _require_tags(part: Any, definitions: Any) -> None:
             pending += choice.get("oneOf", []) + choice.get("anyOf", [])
             if tag in choice.get("properties", ()) and tag not in choice.setdefault("required", []):
                 choice["required"].append(tag)
-    for inner in part.values() if isinstance(part, dict) else part if isinstance(part, list) else ():
-        _require_tags(inner, definitions)
 
 
 def _can_derive(schema: Any, described: Any) -> bool:

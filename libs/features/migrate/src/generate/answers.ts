@@ -1,7 +1,5 @@
 import { badRequest } from '@holdfast/wire';
-
-/** The most subjects that an error names. */
-const LISTED_MAX = 20;
+import { formatList } from '../name-list.ts';
 
 /** Something that the declaration no longer has, and that is removed only on the user's word. */
 export interface Question {
@@ -53,7 +51,7 @@ export class Answers {
     const { drop = [], rename = {} } = this.#decisions;
     const unknown = [...drop, ...Object.keys(rename)].find((subject) => !this.#asked.has(subject));
     if (unknown === undefined) return this.#open;
-    const subjects = [...this.#asked].slice(0, LISTED_MAX).join(', ') || 'none';
+    const subjects = formatList([...this.#asked]) || 'none';
     throw badRequest(`${unknown} cannot be dropped or renamed; the subjects of this change are: ${subjects}`);
   }
 }

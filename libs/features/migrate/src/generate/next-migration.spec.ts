@@ -266,6 +266,14 @@ describe('conversions', () => {
     expect(JSON.parse(files['0002_users.json'])).toEqual(object({ x: {} }));
   });
 
+  it('lets a row change one field at a time, also if all values of an enum are replaced', () => {
+    const [old, next] = [object({ kind: { enum: ['a'] } }), object({ kind: { enum: ['A'] }, n: INTEGER })];
+    const { files } = change(withSchema(old), withSchema(next));
+    expect(JSON.parse(files['0002_users.json'])).toEqual(
+      object({ kind: { anyOf: [{ enum: ['a'] }, { enum: ['A'] }] }, n: INTEGER }, ['kind']),
+    );
+  });
+
   it('removes no field from an object that must pass further rules when it is read', () => {
     const [old, next] = [long, short].map((one) =>
       object({ x: { ...one, $comment: 'holdfast:reads a, b' } }),
@@ -381,9 +389,11 @@ describe('defaults', () => {
   });
 
   it('suggests the old one before a conversion, and before the moves within it', () => {
-    expect(evolve(optional({ ...NULLABLE, default: null }), optional({ ...INTEGER, default: 3 }))[0]).toEqual(
-      [setSchema(2), suggestOld('NULL'), GAP],
-    );
+    expect(evolve(optional({ ...NULLABLE, default: 1 }), optional({ ...INTEGER, default: 3 }))[0]).toEqual([
+      setSchema(2),
+      suggestOld('1'),
+      GAP,
+    ]);
     const [old, next] = ['x', 'y'].map((name) =>
       optional({ ...object({ [name]: TEXT }), default: { [name]: '' } }),
     );
@@ -391,6 +401,13 @@ describe('defaults', () => {
       suggestOld("{'x': ''}"),
       'UPDATE users SET a.y = a.x REMOVE a.x WHERE a.x IS NOT MISSING;',
       "UPDATE users SET a = {'y': ''} WHERE a IS MISSING;",
+    ]);
+  });
+
+  it('does not suggest null for a field that no longer accepts it', () => {
+    expect(evolve(optional({ ...NULLABLE, default: null }), optional({ ...INTEGER, default: 3 }))).toEqual([
+      [setSchema(2), expect.stringContaining('Convert the values of users.a')],
+      [ON_REQUEST, GAP, 'UPDATE users SET a = 3 WHERE a IS MISSING;', setSchema(3)],
     ]);
   });
 
@@ -448,6 +465,49 @@ describe('defaults', () => {
   it('leaves a gap for a changed one within an array', () => {
     const [old, next] = [1, 2].map((n) => object({ x: { type: 'array', items: optional({ default: n }) } }));
     expect(evolve(old, next)[0]).toEqual([setSchema(2), GAP]);
+  });
+});
+
+describe('strict models', () => {
+  const strict = (properties: object): object => ({
+    ...object(properties, []),
+    additionalProperties: false,
+    $comment: 'holdfast:reads strictly',
+  });
+  const lenient = (properties: object): object => ({
+    ...object(properties, []),
+    additionalProperties: false,
+  });
+  const gapFor = (fields: string): unknown =>
+    expect.stringContaining(`-- holdfast:todo A strict model cannot read rows with ${fields}, which`);
+
+  it('leaves a gap before a backfill that would make every row unreadable for the old version', () => {
+    expect(evolve(strict({}), strict({ a: { default: 1 } }))[0]).toEqual([
+      gapFor('users.a'),
+      setSchema(2),
+      'UPDATE users SET a = 1 WHERE a IS MISSING;',
+    ]);
+  });
+
+  it('leaves a gap for a dropped field only if the new model is strict', () => {
+    const drop = ['users.a'];
+    expect(evolve(strict({ a: TEXT }), strict({}), { drop })).toEqual([
+      [gapFor('users.a'), setSchema(2)],
+      [ON_REQUEST, 'UPDATE users REMOVE a WHERE a IS NOT MISSING;', setSchema(3)],
+    ]);
+    expect(evolve(strict({ a: TEXT }), lenient({}), { drop })[0]).toEqual([setSchema(2)]);
+  });
+
+  it('names only the fields of strict objects', () => {
+    const old = lenient({ x: list(strict({})) });
+    const next = lenient({ x: list(strict({ a: TEXT })), b: TEXT });
+    expect(evolve(old, next)).toEqual([[gapFor('users.x[*].a'), setSchema(2)]]);
+  });
+
+  it('leaves none for a rename, or for a model that is no longer strict', () => {
+    expect(evolve(strict({ a: TEXT }), lenient({ a: TEXT }))).toEqual([[setSchema(2)]]);
+    const lines = evolve(strict({ a: TEXT }), strict({ b: TEXT }), { rename: { 'users.a': 'b' } });
+    expect(lines.flat()).not.toContainEqual(GAP);
   });
 });
 
@@ -701,6 +761,9 @@ describe('schemas', () => {
     ],
     [{ exclusiveMinimum: 1 }, { exclusiveMinimum: 0 }],
     [{ ...TEXT, pattern: 'a' }, TEXT],
+    [{ ...TEXT, format: 'email' }, TEXT],
+    [{ ...TEXT, contentEncoding: 'base64' }, TEXT],
+    [{ ...TEXT, contentMediaType: 'application/json' }, TEXT],
     [
       { type: 'array', items: object({ b: TEXT }) },
       { type: 'array', items: object({ b: TEXT }, []) },

@@ -1,5 +1,6 @@
 import { parseVerbatimJson } from '@holdfast/json';
 import { badRequest } from '@holdfast/wire';
+import { formatList } from '../name-list.ts';
 import { Answers, type Decisions, type Question } from './answers.ts';
 import { listUntypedTimes } from './field-types.ts';
 import { listIndexChanges, type SchemaEffects } from './index-changes.ts';
@@ -18,6 +19,7 @@ import {
   type FieldPath,
   findUsedField,
   forbidBoth,
+  isStrict,
   type Shape,
   Shapes,
 } from './schema-shape.ts';
@@ -25,8 +27,6 @@ import { formatName, formatSubject, formatValue, listIndexPaths } from './sql-te
 
 /** A lower value of these settings can refuse writes. Their value 0 means no limit. */
 const LIMITS: readonly SettingName[] = ['key_bytes_max', 'value_bytes_max', 'quota_bytes'];
-/** The most fields that one gap names. */
-const LISTED_MAX = 20;
 const GAPS_HEADING =
   '-- The previous version of the application still runs during this migration, so store only values that it can read.';
 const SECOND_HEADING = `-- holdfast:on-request
@@ -299,9 +299,7 @@ class Draft {
       const isNext = model === next;
       const fields =
         isNext && this.answers.hasRenames ? [] : listUntypedTimes(keyspace, [model, running], shapes);
-      const listed =
-        fields.slice(0, LISTED_MAX).join(', ') + (fields.length > LISTED_MAX ? ' and others' : '');
-      const task = `Statements compare ${listed} as text ${isNext ? 'until here' : 'from here on'}, unless they have a cast to timestamptz. Delete this comment to accept that.`;
+      const task = `Statements compare ${formatList(fields)} as text ${isNext ? 'until here' : 'from here on'}, unless they have a cast to timestamptz. Delete this comment to accept that.`;
       return fields.length === 0 ? [] : [formatGap(task)];
     };
     if (next === undefined) {
@@ -333,6 +331,13 @@ class Draft {
       this.answers,
       [old, next].some(derivesValues),
     );
+    const unreadable = [shapes.listLostFields(b, a, isStrict), shapes.listLostFields(a, b, isStrict)].flat();
+    if (unreadable.length > 0 && !this.answers.hasRenames)
+      first.expansions.push(
+        formatGap(
+          `A strict model cannot read rows with ${formatList(unreadable.map((path) => formatSubject(keyspace, path)))}, which only the other version has. First deploy a model that ignores unknown fields, or delete this comment and stop the application for the whole change.`,
+        ),
+      );
     const isWider = shapes.includes(b, a, true);
     // The second migration repeats the backfills for what the old version has written meanwhile. During a rename, it is stopped.
     for (const phase of this.answers.hasRenames ? [first] : [first, second]) {

@@ -1,6 +1,8 @@
 import type { Answers } from './answers.ts';
-import { type FieldPath, findMember, type Shape, type Shapes } from './schema-shape.ts';
+import { type FieldPath, findMember, isStrict, type Shape, type Shapes } from './schema-shape.ts';
 import { formatField, formatName, formatSubject, formatValue } from './sql-text.ts';
+
+const NULL: Shape = { type: 'null' };
 
 type Member = readonly [path: readonly string[], shape: Shape];
 
@@ -70,7 +72,8 @@ export function listRowChanges(
   function compare(old: Shape, next: Shape, path: readonly string[], oldPath: readonly string[]): void {
     const [a, b] = [old, next].map((shape) => shapes.findOnlyObject(shape));
     // No statement is known to satisfy a rule that only a comment describes, such as the input of a pipe.
-    const hasFields = a?.properties !== undefined && b?.properties !== undefined && !('$comment' in b);
+    const hasFields =
+      a?.properties !== undefined && b?.properties !== undefined && (!('$comment' in b) || isStrict(b));
     const [oldRest, nextRest] = [old, next].map((shape): Shape =>
       hasFields ? { anyOf: shapes.listChoices(shape).map(withoutFields) } : shape,
     );
@@ -118,8 +121,11 @@ export function listRowChanges(
         return formatGap(`${caveat}${task}: ${fill(/[^\S ]/.test(text) ? '…' : text)}`);
       };
       const hasOtherDefault = shapes.changesDefault(a, source, shape);
+      // A field that loses null gets a gap for its conversion instead.
+      const losesNull =
+        old?.['default'] === null && shapes.includes(old, NULL) && !shapes.includes(shape, NULL);
       // Nothing shows that the new model reads the old default, or reads it as the same value.
-      if (hasOtherDefault && old?.['default'] !== undefined) {
+      if (hasOtherDefault && old?.['default'] !== undefined && !losesNull) {
         const task = `The default of ${subject(path)} changes. To keep the old one in the rows without that field, if the new model accepts it`;
         changes.moves.push(suggest(task, old['default']));
       }

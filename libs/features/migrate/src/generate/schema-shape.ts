@@ -1,7 +1,7 @@
 import { parseVerbatimJson } from '@holdfast/json';
 import { FORMATS, KEYWORDS } from '@holdfast/schema';
 import { badRequest } from '@holdfast/wire';
-import { DERIVES_VALUES, READ_RULE_PREFIX } from '../schema-comment.ts';
+import { DERIVES_VALUES, READ_RULE_PREFIX, READS_STRICTLY } from '../schema-comment.ts';
 
 /** The work of one comparison. A step compares two subschemas, and the conversion of one takes several. */
 const STEPS_MAX = 50_000;
@@ -14,14 +14,16 @@ const STEP_CHARS = 64;
 const WITH_SCHEMAS = ['items', 'additionalProperties', 'propertyNames', 'prefixItems', 'allOf', 'anyOf'];
 const WITH_NAMED_SCHEMAS = ['properties', 'patternProperties'];
 const OMITTED = ['$schema', '$id', '$anchor', '$defs', 'definitions'];
+/** The annotations that matter to a model. A cluster does not check most formats, but a model does. */
+const KEPT_ANNOTATIONS = ['default', 'format', 'contentEncoding', 'contentMediaType'];
 const NOTHING: Shape = { anyOf: [] };
 
 /** The name that stands for the members of a record where a path needs one. */
 export const ANY_MEMBER = '*';
 
 /**
- * A JSON Schema without references, `const`, `oneOf`, boolean schemas, and annotations other than `default` and a comment with
- * {@link READ_RULE_PREFIX}. It allows at least what the schema allows.
+ * A JSON Schema without references, `const`, `oneOf`, boolean schemas, and annotations other than {@link KEPT_ANNOTATIONS} and a
+ * comment with {@link READ_RULE_PREFIX}. It allows at least what the schema allows.
  */
 export interface Shape {
   readonly [keyword: string]: unknown;
@@ -91,6 +93,8 @@ export class Shapes {
   widen(old: Shape, next: Shape): Shape {
     if (this.includes(next, old)) return next;
     if (this.includes(old, next)) return old;
+    // Statements change such objects field by field, so no constant can keep them apart.
+    const isOneObject = [old, next].every((shape) => this.findOnlyObject(shape) !== undefined);
     let choices: Shape[] = [];
     for (const choice of [...this.listChoices(old), ...this.listChoices(next)]) {
       const { type } = choice;
@@ -99,7 +103,7 @@ export class Shapes {
       const mixes = (other: Shape): boolean =>
         (type === 'object' || type === 'array') &&
         other['type'] === type &&
-        !(this.#excludes(choice, other) && this.#excludes(other, choice));
+        (isOneObject || !this.#excludes(choice, other) || !this.#excludes(other, choice));
       const mixed = choices.filter(mixes);
       const merged = mixed.reduceRight(
         (b, a) => (type === 'object' ? this.#widenObjects(a, b) : this.#widenArrays(a, b)),
@@ -111,14 +115,23 @@ export class Shapes {
     return choices.length === 1 ? choices[0] : { anyOf: choices };
   }
 
-  /** The fields of `old` that `next` lacks in an object whose fields it lists, at any depth. The fields within those are left out. */
-  listLostFields(old: Shape, next: Shape): readonly FieldPath[] {
+  /**
+   * The fields of `old` that `next` lacks, at any depth. The fields within those are left out.
+   *
+   * @param counts selects the objects of `next` that can lack a field. Default: those that list their fields
+   */
+  listLostFields(
+    old: Shape,
+    next: Shape,
+    counts = ({ properties }: Shape): boolean => properties !== undefined,
+  ): readonly FieldPath[] {
     const [before, after] = [old, next].map((shape) => this.listChoices(shape));
     const enter = (step: string | null, find: (choice: Shape) => Shape | undefined): readonly FieldPath[] => {
       const [a, b] = [before, after].map((choices) => choices.map(find).filter((part) => part !== undefined));
       if (a.length === 0) return [];
-      if (b.length > 0) return this.listLostFields({ anyOf: a }, { anyOf: b }).map((rest) => [step, ...rest]);
-      return step !== null && after.some(({ properties }) => properties !== undefined) ? [[step]] : [];
+      if (b.length > 0)
+        return this.listLostFields({ anyOf: a }, { anyOf: b }, counts).map((rest) => [step, ...rest]);
+      return step !== null && after.some(counts) ? [[step]] : [];
     };
     const names = new Set(before.flatMap(({ properties = {} }) => Object.keys(properties)));
     return [
@@ -207,7 +220,7 @@ export class Shapes {
       ...(constant !== undefined && { enum: [constant] }),
     }).filter(
       ([name, value]) =>
-        name === 'default' ||
+        KEPT_ANNOTATIONS.includes(name) ||
         isRule(name, value) ||
         (name === '$comment' && typeof value === 'string' && value.startsWith(READ_RULE_PREFIX)),
     );
@@ -353,6 +366,11 @@ export function derivesValues(schema: string): boolean {
   const root = parseVerbatimJson(schema);
   const comment = isMembers(root) ? root['$comment'] : undefined;
   return typeof comment === 'string' && comment.endsWith(DERIVES_VALUES);
+}
+
+/** Whether an object has the comment {@link READS_STRICTLY}. */
+export function isStrict({ $comment }: Shape): boolean {
+  return typeof $comment === 'string' && $comment.startsWith(READS_STRICTLY);
 }
 
 /** The first of these fields that a path of an expression names or enters. */

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { model as toCodec, type ModelSchema } from '@holdfast/client';
 import { badRequest } from '@holdfast/wire';
-import { DERIVES_VALUES, READ_RULE_PREFIX } from '../schema-comment.ts';
+import { DERIVES_VALUES, READ_RULE_PREFIX, READS_STRICTLY } from '../schema-comment.ts';
 
 type Converter = (options: {
   readonly target: 'draft-2020-12';
@@ -32,6 +32,8 @@ interface ZodSchema extends ModelSchema {
     readonly in?: ZodSchema;
     readonly out?: ZodSchema;
     readonly shape?: Readonly<Record<string, ZodSchema>>;
+    /** The rule of an object for unknown fields. Without one, it ignores them. */
+    readonly catchall?: ZodSchema;
     /** Checks have no `def` of their own. `_zod.def` is the interface for libraries: https://zod.dev/packages/core. */
     readonly checks?: readonly { readonly _zod: { readonly def: { readonly pattern?: RegExp } } }[];
   };
@@ -98,8 +100,9 @@ function hasClosedIntersection(part: unknown): boolean {
 
 /** Removes the rules that would refuse a value of the codec, and takes defaults from what the model reads, which zod's annotations can miss. */
 function fitToCodec({ zodSchema, jsonSchema }: ZodPart): void {
-  const { type, shape, checks = [] } = zodSchema.def;
+  const { type, shape, catchall, checks = [] } = zodSchema.def;
   Object.assign(jsonSchema, WRITTEN_AS[type]);
+  if (catchall?.def.type === 'never') jsonSchema['$comment'] = READS_STRICTLY;
   // The schema of a pipe is that of its last stage, but a stored value must also pass the others.
   const inputs = listStages(zodSchema)
     .slice(0, -1)

@@ -29,8 +29,8 @@ const fewCollections = {
   ],
 };
 
-/** What needs the machine for itself. */
-const oneByOne = { fileParallelism: false };
+/** What needs the machine for itself. Vitest refuses a run in which projects of one group have different numbers of workers. */
+const oneByOne = { fileParallelism: false, sequence: { groupOrder: 1 } };
 
 const OPTIONS: Readonly<Record<Project, object>> = {
   unit: { ...fewCollections, setupFiles: ['tests/framework/unit-setup.ts'] },

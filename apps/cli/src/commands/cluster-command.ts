@@ -131,7 +131,7 @@ async function seeThrough(nodes: Cluster, options: ChangeOptions, output: Output
     show(await nodes.status(), options, output);
   } catch (error) {
     if (!(error instanceof HoldfastError)) throw error;
-    const detail = `the change is recorded, and continues by itself: ${error.detail ?? error.message}`;
+    const detail = `the change is recorded, and continues by itself: ${error.detail ?? error.info.title}`;
     throw new HoldfastError(error.code, { outcome: 'unknown', detail, cause: error });
   }
 }

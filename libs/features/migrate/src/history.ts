@@ -71,14 +71,15 @@ export function checkFiles(
   const versions = new Set(migrations.map(({ version }) => version));
   const lastFile = migrations.at(-1)?.version ?? -1;
   const missing = begun.find(({ version }) => version < lastFile && !versions.has(version));
-  if (missing !== undefined) throw badRequest(`${missing.file} has been applied, but its file is missing`);
+  if (missing !== undefined)
+    throw badRequest(`${missing.file} has begun in this cluster, but its file is missing`);
   const last = begun.at(-1);
   for (const migration of migrations) {
     const record = byVersion.get(migration.version);
     if (record !== undefined) checkUnchanged(migration, record, acceptEdit);
     else if (last !== undefined && migration.version < last.version)
       throw badRequest(
-        `${migration.file} comes before ${last.file}, which has been applied: give it a higher number`,
+        `${migration.file} comes before ${last.file}, which has begun in this cluster: give it a higher number`,
       );
   }
 }

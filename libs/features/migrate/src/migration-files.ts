@@ -132,7 +132,7 @@ function parseStep(file: string, { text, line }: Part, read: (path: string) => s
   } catch (error) {
     if (!(error instanceof QueryError || error instanceof CostError || error instanceof HoldfastError))
       throw error;
-    const message = error instanceof HoldfastError ? (error.detail ?? error.message) : error.message;
+    const message = error instanceof HoldfastError ? (error.detail ?? error.info.title) : error.message;
     // The parser counts the lines from the beginning of the statement.
     const [, within = '1', reason = message] = /^line (\d+), column \d+: (.*)$/s.exec(message) ?? [];
     throw new HoldfastError('HF_QUERY_INVALID', {

@@ -200,6 +200,6 @@ function locate(cause: HoldfastError, { migration, record }: Current, position: 
   const { code, outcome, retryable } = cause;
   const progress = record.statements.at(position)?.progress;
   const rows = progress === undefined ? '' : `; it has changed ${progress.changed} rows so far`;
-  const detail = `${migration.file}:${migration.steps[position].line}: ${cause.detail ?? cause.message}${rows}. The next run continues at this statement`;
+  const detail = `${migration.file}:${migration.steps[position].line}: ${cause.detail ?? cause.info.title}${rows}. The next run continues at this statement`;
   return new HoldfastError(code, { detail, outcome, retryable, cause });
 }

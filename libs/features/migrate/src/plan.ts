@@ -64,13 +64,14 @@ export function toState(
  * The state of each file, and of each record without a file. A file that is in doubt can have been corrected already, so the files
  * are compared with the records only if none is.
  *
- * @throws HoldfastError as {@link checkFiles}
+ * @throws HoldfastError as {@link checkFiles} and {@link refuseUseOfRecords}
  */
 export function listStates(
   migrations: readonly Migration[],
   history: History,
   acceptEdit = false,
 ): readonly MigrationState[] {
+  refuseUseOfRecords(migrations, history.keyspace);
   const states = listEntries(migrations, history).map(({ state }) => state);
   if (!states.some(({ state }) => state === 'in_doubt')) checkFiles(migrations, history.records, acceptEdit);
   return states;
@@ -80,7 +81,7 @@ export function listStates(
  * The migrations that a run has to apply, in order.
  *
  * @throws HoldfastError `HF_CONFLICT` if one is in doubt, or waits behind one that was not requested; `HF_BAD_REQUEST` if one has a
- * gap; as {@link checkFiles}
+ * gap; as {@link listStates}
  */
 export function planRun(
   migrations: readonly Migration[],
@@ -109,6 +110,17 @@ export function planRun(
       throw badRequest(`${file}:${todo.line}: complete the migration, and remove this comment: ${todo.text}`);
   }
   return due;
+}
+
+/** A statement could delete the records, so that migrations would run again. @throws HoldfastError `HF_BAD_REQUEST` */
+export function refuseUseOfRecords(migrations: readonly Migration[], keyspace: string): void {
+  for (const { file, steps } of migrations) {
+    const step = steps.find(({ action }) => listUsedKeyspaces(action).includes(keyspace));
+    if (step !== undefined)
+      throw badRequest(
+        `${file}:${step.line}: ${keyspace} is the keyspace of the records, so no migration can use it. Choose one without data for --keyspace`,
+      );
+  }
 }
 
 /** @throws HoldfastError `HF_CONFLICT` with those of these migrations that are in doubt */

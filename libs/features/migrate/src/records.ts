@@ -6,7 +6,7 @@ import type { MigrationRecord } from './history.ts';
 import type { MigrationClient } from './migration-client.ts';
 import { findRestored, type KnownKeyspaces } from './restores.ts';
 
-/** The keys of the records begin with it, so that the keyspace can have other rows. */
+/** The keys of the records begin with it, so that the keyspace can have other rows, although no migration can use them. */
 export const RECORD_PREFIX = 'migration/';
 const RECORDS = { start: utf8(RECORD_PREFIX), end: utf8('migration0') };
 const KNOWN_KEY = `${RECORD_PREFIX}keyspaces`;

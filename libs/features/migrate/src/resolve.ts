@@ -8,7 +8,7 @@ import type { MigrationClient } from './migration-client.ts';
 import type { Migration } from './migration-files.ts';
 import { busyError, overtakenError, tryLock } from './migration-lock.ts';
 import { formatList } from './name-list.ts';
-import { conflictError, type Entry, listEntries } from './plan.ts';
+import { conflictError, type Entry, listEntries, refuseUseOfRecords } from './plan.ts';
 import { type History, readHistory, RECORD_PREFIX } from './records.ts';
 import { remember } from './restores.ts';
 
@@ -28,6 +28,7 @@ export async function resolveMigrations(
   options: Resolution & Pick<MigrateOptions, 'keyspace' | 'wallMs'>,
 ): Promise<readonly MigrationState[]> {
   const { keyspace } = options;
+  refuseUseOfRecords(migrations, keyspace);
   const now = new Date(options.wallMs()).toISOString();
   const unlocked = await readHistory(client, keyspace);
   // A request that is refused must not create the keyspace of the records.
@@ -73,7 +74,9 @@ function planResolution(entries: readonly Entry[], resolution: Resolution, now: 
       case 'pending':
         // Otherwise a command that is repeated later would make the migration run twice.
         if (record !== undefined && doubts.length === 0)
-          throw conflictError(`${file} has run, and no migration is in doubt: write a new migration instead`);
+          throw conflictError(
+            `${file} has run, and no migration is in doubt: ${record.applied_at === undefined ? 'complete it first, and then ' : ''}write a new migration instead`,
+          );
         return [pending];
       case 'partial':
         if (record === undefined || record.applied_at !== undefined)

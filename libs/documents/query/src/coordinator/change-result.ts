@@ -75,7 +75,7 @@ export function unchanged(
   const described = failures.slice(0, FAILED_ROWS_MAX).map(({ key, error }) => ({
     key: formatKey(key),
     code: error.code,
-    detail: error.detail ?? error.message,
+    detail: error.detail ?? error.info.title,
     ...(error.conflict && { conflict: describeConflict(error.conflict, readable) }),
   }));
   return {

@@ -34,6 +34,10 @@ it('reports nothing if the schema is valid, the index is ready, and the migratio
   expect(await compare({})).toBe('');
 });
 
+it('does not take a failed index for a missing one', async () => {
+  expect(await compare({ index: 'failed' })).not.toContain('differs');
+});
+
 it.each<[States, string]>([
   [{ schema: { state: 'validating', invalidRows: 1 } }, 'Rows of t violate its schema.'],
   [{ schema: { state: 'validating', invalidRows: 0 } }, 'The rows of t are not validated yet.'],

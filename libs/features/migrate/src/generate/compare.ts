@@ -139,12 +139,12 @@ async function readState(
     info.replication === 'raft'
       ? await Promise.all([client.schemas.describe(name, call), client.indexes.list(name, call)])
       : [undefined, []];
-  const usable = indexes.filter(({ state }) => state === 'ready' || state === 'building');
+  const kept = indexes.filter(({ state }) => state !== 'dropping');
   return {
     settings: toSettings(info),
     schema: schema?.source,
-    problems: listProblems(name, schema, indexes),
-    indexes: new Map(usable.map((index) => [index.name, formatIndex(name, index)])),
+    problems: listProblems(name, schema, kept),
+    indexes: new Map(kept.map((index) => [index.name, formatIndex(name, index)])),
   };
 }
 
@@ -155,7 +155,7 @@ function listProblems(
   indexes: readonly IndexInfo[],
 ): readonly string[] {
   const problems = indexes
-    .filter(({ state }) => state !== 'ready' && state !== 'dropping')
+    .filter(({ state }) => state !== 'ready')
     .map(({ name, state }) =>
       state === 'failed'
         ? `The index ${name} of ${keyspace} has failed. Repair the rows, and run "holdfast index rebuild ${keyspace} ${name}".`

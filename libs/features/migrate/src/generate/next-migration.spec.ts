@@ -84,6 +84,20 @@ CREATE UNIQUE INDEX "by-mail" ON users (LOWER("order"."e-mail"), _value.users[*]
     expect(compare().obstacles).toEqual([expect.stringContaining('the keyspace users')]);
   });
 
+  it('compares the replication even if nothing names it', () => {
+    const leaderless = { ...EMPTY_KEYSPACE, settings: { replication: 'leaderless' } };
+    const compare = (written?: KeyspaceState) =>
+      generateMigration({
+        declared: users(EMPTY_KEYSPACE),
+        written: users(written),
+        cluster: users(leaderless),
+      });
+    expect(compare(EMPTY_KEYSPACE).obstacles).toEqual([expect.stringContaining('the setting replication')]);
+    expect(listLines(compare())).toEqual([
+      ["CREATE KEYSPACE IF NOT EXISTS users WITH (replication = 'leaderless');", GAP],
+    ]);
+  });
+
   it('lowers a limit only on request, and resets a setting that is no longer declared', () => {
     const [before, after] = [{ default_ttl_ms: 5 }, { value_bytes_max: 9 }].map((settings) => ({
       ...EMPTY_KEYSPACE,
@@ -748,6 +762,14 @@ describe('schemas', () => {
       $defs: { b: INTEGER },
     };
     expect(evolve(object({ a: TEXT, b: INTEGER }), next)).toEqual([]);
+  });
+
+  it('compares bounds by their exact values', () => {
+    const differs = (a: string, b: string): boolean => {
+      const [old, next] = [a, b].map((bound) => ({ ...EMPTY_KEYSPACE, schema: `{"maximum":${bound}}` }));
+      return change(old, next).differences.length > 0;
+    };
+    expect([differs('10', '9.99999999999999999999'), differs('10', '1.00e1')]).toEqual([true, false]);
   });
 
   const WIDER: readonly (readonly [object, object])[] = [

@@ -90,7 +90,7 @@ export function generateMigration(
   const obstacles = [...written].flatMap(([name, state]) =>
     listDifferences(name, state, cluster.get(name), state.settings, shapes).map(
       (part) =>
-        `The cluster differs from the files in ${part}. Undo that, or write a migration that makes the same change.`,
+        `The cluster differs from the files in ${part}. Undo that, or write a migration that makes the same change, with IF EXISTS for a drop.`,
     ),
   );
   if (obstacles.length > 0) return { ...NOTHING_GENERATED, obstacles };
@@ -151,8 +151,10 @@ function listDifferences(
   ];
 }
 
+/** The replication is compared even if it is not named, because no operator can change it, and it decides what an application can do. */
 function listChangedSettings(a: KeyspaceState, b: KeyspaceState, named: Settings): readonly SettingName[] {
-  return (Object.keys(named) as SettingName[]).filter((name) => getSetting(a, name) !== getSetting(b, name));
+  const names = Object.keys({ replication: undefined, ...named }) as SettingName[];
+  return names.filter((name) => getSetting(a, name) !== getSetting(b, name));
 }
 
 function getSetting({ settings }: KeyspaceState, name: SettingName): string | number {

@@ -1,4 +1,4 @@
-import { parseVerbatimJson } from '@holdfast/json';
+import { compareDecimals, parseDecimal, parseVerbatimJson } from '@holdfast/json';
 import { FORMATS, KEYWORDS } from '@holdfast/schema';
 import { badRequest } from '@holdfast/wire';
 import { DERIVES_VALUES, READ_RULE_PREFIX, READS_STRICTLY } from '../schema-comment.ts';
@@ -293,7 +293,7 @@ export class Shapes {
           return isEqual('patternProperties') && includes(wide[name], narrow[name]);
         default:
           if (!/^(?:min|max|exclusiveM)/.test(name) || other === undefined) return isEqual(name);
-          return /^min|Min/.test(name) ? toNumber(own) <= toNumber(other) : toNumber(own) >= toNumber(other);
+          return (/^min|Min/.test(name) ? compareNumbers(own, other) : compareNumbers(other, own)) <= 0;
       }
     };
     const hasFields = Object.keys(narrow.properties ?? {}).every((member) =>
@@ -444,6 +444,6 @@ function isDisjoint(a: Shape, b: Shape): boolean {
   return Object.keys(a).every((name) => name === 'default' || !(name in b));
 }
 
-function toNumber(value: unknown): number {
-  return Number(JSON.stringify(value));
+function compareNumbers(a: unknown, b: unknown): number {
+  return compareDecimals(parseDecimal(JSON.stringify(a)), parseDecimal(JSON.stringify(b)));
 }

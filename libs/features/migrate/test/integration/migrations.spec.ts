@@ -84,6 +84,30 @@ it.each([
   });
 });
 
+it.each([
+  'DELETE FROM t WHERE i IS MISSING',
+  'INSERT INTO copy (_key, _value) SELECT _key, _value FROM t',
+  'DROP KEYSPACE t',
+])('refuses a statement on the keyspace of the records, and stores none there: %s', async (statement) => {
+  const world = new World();
+  await world.run(async () => {
+    await world.client.keyspaces.create('t');
+    await expect(world.migrate({ '1.sql': statement }, { keyspace: 't' })).rejects.toThrow(
+      '1.sql:1: t is the keyspace of the records',
+    );
+    expect(await world.client.query('SELECT * FROM t')).toEqual([]);
+  });
+});
+
+it('names the code of a failed statement once', async () => {
+  const world = new World();
+  await world.run(async () => {
+    await expect(world.migrate({ '1.sql': 'CREATE KEYSPACE t; DROP INDEX i ON t' })).rejects.toThrow(
+      /^HF_INDEX_NOT_FOUND: 1.sql:1: No such index/,
+    );
+  });
+});
+
 it('applies keyspaces, indexes, schemas and statements once, in the order of their numbers', async () => {
   const world = new World();
   const { client } = world;

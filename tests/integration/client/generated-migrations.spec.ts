@@ -436,6 +436,27 @@ it('accepts rows that are half converted while all values of an enum are replace
   expect(await app.read()).toEqual(['paid', 'free'].map((plan) => ({ role: 'USER', plan })));
 });
 
+it.for([z.object, z.strictObject])('changes the fields of a model that has an id (%#)', async (create) => {
+  const declare = (fields: z.ZodRawShape, describe: boolean) => {
+    const Address = (create(fields) as z.ZodObject).meta({ id: `Address${++runs}` });
+    const Billing = describe ? Address.describe('Billing') : Address;
+    return {
+      model: z.object({ to: Billing, payer: (describe ? Billing.refine(Boolean) : Address).optional() }),
+    };
+  };
+  const app = createApplication();
+  await app.generate(declare({ zip: z.string() }, false));
+  await app.migrate();
+  await app.rows.set('1', { to: { zip: '8000' } });
+  await app.generate(declare({ zip: z.string() }, true));
+  expect(await app.migrate(true)).toBe(0);
+  await app.generate(declare({ country: z.string().default('CH') }, true), {
+    drop: ['to', 'payer'].map((field) => `${app.name}.${field}.zip`),
+  });
+  await app.migrate(true);
+  expect(await app.read()).toEqual([{ to: { country: 'CH' } }]);
+});
+
 it('refuses a model whose fields are unknown', async () => {
   const Hidden = z.object({ a: z.string() }).transform((row) => row);
   await expect(createApplication().generate({ model: Hidden })).rejects.toThrow('allows any value');

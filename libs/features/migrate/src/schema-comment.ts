@@ -3,7 +3,7 @@ export const DERIVES_VALUES = 'holdfast:derives-values';
 
 /**
  * Begins the `$comment` of a subschema with something that decides how its model reads a value, and that no keyword expresses. Any text
- * can follow. A migration has a gap if a subschema gets such a comment, or another one.
+ * can follow. A migration has a gap if a subschema gets such a comment, changes it or loses it.
  */
 export const READ_RULE_PREFIX = 'holdfast:reads ';
 

@@ -18,8 +18,6 @@ _READ_RULE_PREFIX = "holdfast:reads "
 """Begins a `$comment` that migrations compare, for what decides how a value is read but has no keyword."""
 _READS_STRICTLY = f"{_READ_RULE_PREFIX}strictly"
 """Begins the `$comment` of an object whose model refuses to read an unknown field."""
-_WITHOUT_KEYWORD = ("max_digits", "decimal_places", "to_lower", "to_upper", "strip_whitespace")
-"""The constraints of core schemas that pydantic 2.14 leaves out of the JSON Schema of a stored value."""
 
 
 def to_json_schema(model: Any) -> Any:
@@ -42,7 +40,10 @@ def to_json_schema(model: Any) -> Any:
         # SQL would not find a Decimal that another writer has stored as text.
         both = base.decimal_schema(self, schema)
         numbers = [choice for choice in both.get("anyOf", []) if choice.get("type") == "number"]
-        return numbers[0] | {"format": "decimal"} if numbers else both
+        # Pydantic 2.14 describes the digits only in the pattern of that text.
+        digits = [f"{key}={schema[key]}" for key in ("max_digits", "decimal_places") if key in schema]
+        comment = {"$comment": _READ_RULE_PREFIX + ", ".join(digits)} if digits else {}
+        return numbers[0] | {"format": "decimal"} | comment if numbers else both
 
     def default_schema(self: Any, schema: Any) -> Any:
         return self.generate_inner(schema["schema"])
@@ -86,8 +87,6 @@ def to_json_schema(model: Any) -> Any:
         except core.PydanticOmit:
             # `SkipJsonSchema` hides a part from the readers of an API, but it is still stored.
             return {"type": "null"} if schema["type"] == "none" else {}
-        if constraints := [f"{key}={schema[key]}" for key in _WITHOUT_KEYWORD if schema.get(key) is not None]:
-            result = result | {"$comment": _READ_RULE_PREFIX + ", ".join(constraints)}
         derives_values |= _can_derive(schema, result)
         serializer = schema.get("serialization") or {}
         if "function" in serializer and not _is_of_pydantic(serializer["function"]):

@@ -420,7 +420,7 @@ describe('defaults', () => {
 
   it('does not suggest null for a field that no longer accepts it', () => {
     expect(evolve(optional({ ...NULLABLE, default: null }), optional({ ...INTEGER, default: 3 }))).toEqual([
-      [setSchema(2), expect.stringContaining('Convert the values of users.a')],
+      [setSchema(2), expect.stringMatching(/Convert the values of users.a .* such as null/)],
       [ON_REQUEST, GAP, 'UPDATE users SET a = 3 WHERE a IS MISSING;', setSchema(3)],
     ]);
   });
@@ -516,6 +516,21 @@ describe('strict models', () => {
     const old = lenient({ x: list(strict({})) });
     const next = lenient({ x: list(strict({ a: TEXT })), b: TEXT });
     expect(evolve(old, next)).toEqual([[gapFor('users.x[*].a'), setSchema(2)]]);
+  });
+
+  it('asks the alternative with the same tag whether it can read a field', () => {
+    const tagged = (create: typeof strict, kind: string, fields: object): object => ({
+      ...create({ kind: { const: kind }, ...fields }),
+      required: ['kind'],
+    });
+    const addNote = (create: typeof strict): string[][] => {
+      const [old, next] = [{}, { note: TEXT, memo: TEXT }].map((fields) => ({
+        anyOf: [tagged(create, 'card', fields), tagged(strict, 'bank', { note: TEXT })],
+      }));
+      return evolve(old, next);
+    };
+    expect(addNote(strict)).toEqual([[gapFor('users.note, users.memo'), setSchema(2)]]);
+    expect(addNote(lenient)).toEqual([[setSchema(2)]]);
   });
 
   it('leaves none for a rename, or for a model that is no longer strict', () => {
@@ -783,9 +798,7 @@ describe('schemas', () => {
     ],
     [{ exclusiveMinimum: 1 }, { exclusiveMinimum: 0 }],
     [{ ...TEXT, pattern: 'a' }, TEXT],
-    [{ ...TEXT, format: 'email' }, TEXT],
-    [{ ...TEXT, contentEncoding: 'base64' }, TEXT],
-    [{ ...TEXT, contentMediaType: 'application/json' }, TEXT],
+    [{ ...TEXT, format: 'uuid' }, TEXT],
     [
       { type: 'array', items: object({ b: TEXT }) },
       { type: 'array', items: object({ b: TEXT }, []) },
@@ -803,6 +816,25 @@ describe('schemas', () => {
       [setSchema(2), GAP],
       [ON_REQUEST, GAP, setSchema(3)],
     ]);
+  });
+
+  it.each([
+    { format: 'email' },
+    { contentEncoding: 'base64' },
+    { contentMediaType: 'application/json' },
+    { $comment: 'holdfast:reads 2 digits' },
+  ])('leaves a gap for a field that gets or loses %j, which only a model interprets', (annotation) => {
+    const [plain, marked] = [TEXT, { ...TEXT, ...annotation }].map((a) => object({ a }));
+    const expected = [
+      [setSchema(2), GAP],
+      [ON_REQUEST, GAP, setSchema(3)],
+    ];
+    expect([evolve(plain, marked), evolve(marked, plain)]).toEqual([expected, expected]);
+  });
+
+  it('ignores the keywords beside a reference that repeat its target', () => {
+    const next = { ...object({ a: { ...TEXT, $ref: '#/$defs/a' } }), $defs: { a: TEXT } };
+    expect(evolve(object({ a: TEXT }), next)).toEqual([]);
   });
 
   it('leaves a gap for a required field without a default, and for the first schema of a keyspace', () => {

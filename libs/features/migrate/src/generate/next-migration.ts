@@ -19,7 +19,6 @@ import {
   type FieldPath,
   findUsedField,
   forbidBoth,
-  isStrict,
   type Shape,
   Shapes,
 } from './schema-shape.ts';
@@ -333,13 +332,7 @@ class Draft {
       this.answers,
       [old, next].some(derivesValues),
     );
-    const unreadable = [shapes.listLostFields(b, a, isStrict), shapes.listLostFields(a, b, isStrict)].flat();
-    if (unreadable.length > 0 && !this.answers.hasRenames)
-      first.expansions.push(
-        formatGap(
-          `A strict model cannot read rows with ${formatList(unreadable.map((path) => formatSubject(keyspace, path)))}, which only the other version has. First deploy a model that ignores unknown fields, or delete this comment and stop the application for the whole change.`,
-        ),
-      );
+    if (!this.answers.hasRenames) first.expansions.push(...listStrictGaps(keyspace, [a, b], shapes));
     const isWider = shapes.includes(b, a, true);
     // The second migration repeats the backfills for what the old version has written meanwhile. During a rename, it is stopped.
     for (const phase of this.answers.hasRenames ? [first] : [first, second]) {
@@ -391,4 +384,16 @@ function refuseStaleIndexes(keyspace: string, { indexes }: KeyspaceState, lost: 
         `the index ${name} uses ${formatSubject(keyspace, field)}, which the model no longer has: change the index too, or remove it`,
       );
   }
+}
+
+/** The gap for the fields that one version writes, and that make a row unreadable for the other. */
+function listStrictGaps(
+  keyspace: string,
+  [a, b]: readonly [Shape, Shape],
+  shapes: Shapes,
+): readonly string[] {
+  const paths = [...shapes.listLostFields(b, a, true), ...shapes.listLostFields(a, b, true)];
+  const fields = formatList([...new Set(paths.map((path) => formatSubject(keyspace, path)))]);
+  const task = `A strict model cannot read rows with ${fields}, which only the other version has. First deploy a model that ignores unknown fields, or delete this comment and stop the application for the whole change.`;
+  return paths.length === 0 ? [] : [formatGap(task)];
 }

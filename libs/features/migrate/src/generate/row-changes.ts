@@ -67,6 +67,8 @@ export function listRowChanges(
   const subject = (path: FieldPath): string => formatSubject(keyspace, path);
   const formatRemoval = (path: readonly string[]): string =>
     `REMOVE ${field(path)} WHERE ${field(path)} IS NOT MISSING;`;
+  const losesNull = (old: Shape, next: Shape): boolean =>
+    shapes.includes(old, NULL) && !shapes.includes(next, NULL);
 
   /** @param oldPath differs from `path` within a renamed object */
   function compare(old: Shape, next: Shape, path: readonly string[], oldPath: readonly string[]): void {
@@ -83,7 +85,7 @@ export function listRowChanges(
     if (!shapes.includes(nextRest, oldRest))
       changes.conversions.push(
         formatGap(
-          `Convert the values of ${subject(path)} that the new model does not accept or would read differently, if there can be any.`,
+          `Convert the values of ${subject(path)} that the new model does not accept or would read differently, ${losesNull(old, next) ? 'such as null' : 'if there can be any'}.`,
         ),
       );
   }
@@ -121,11 +123,12 @@ export function listRowChanges(
         return formatGap(`${caveat}${task}: ${fill(/[^\S ]/.test(text) ? '…' : text)}`);
       };
       const hasOtherDefault = shapes.changesDefault(a, source, shape);
-      // A field that loses null gets a gap for its conversion instead.
-      const losesNull =
-        old?.['default'] === null && shapes.includes(old, NULL) && !shapes.includes(shape, NULL);
-      // Nothing shows that the new model reads the old default, or reads it as the same value.
-      if (hasOtherDefault && old?.['default'] !== undefined && !losesNull) {
+      // Nothing shows that the new model reads the old default, or reads it as the same value. It refuses a null that it has lost.
+      if (
+        hasOtherDefault &&
+        old?.['default'] !== undefined &&
+        !(old['default'] === null && losesNull(old, shape))
+      ) {
         const task = `The default of ${subject(path)} changes. To keep the old one in the rows without that field, if the new model accepts it`;
         changes.moves.push(suggest(task, old['default']));
       }

@@ -14,16 +14,14 @@ const STEP_CHARS = 64;
 const WITH_SCHEMAS = ['items', 'additionalProperties', 'propertyNames', 'prefixItems', 'allOf', 'anyOf'];
 const WITH_NAMED_SCHEMAS = ['properties', 'patternProperties'];
 const OMITTED = ['$schema', '$id', '$anchor', '$defs', 'definitions'];
-/** The annotations that matter to a model. A cluster does not check most formats, but a model does. */
-const KEPT_ANNOTATIONS = ['default', 'format', 'contentEncoding', 'contentMediaType'];
 const NOTHING: Shape = { anyOf: [] };
 
 /** The name that stands for the members of a record where a path needs one. */
 export const ANY_MEMBER = '*';
 
 /**
- * A JSON Schema without references, `const`, `oneOf`, boolean schemas, and annotations other than {@link KEPT_ANNOTATIONS} and a
- * comment with {@link READ_RULE_PREFIX}. It allows at least what the schema allows.
+ * A JSON Schema without references, `const`, `oneOf`, boolean schemas, and annotations other than `default` and those of
+ * {@link isReadRule}. It allows at least what the schema allows.
  */
 export interface Shape {
   readonly [keyword: string]: unknown;
@@ -116,22 +114,23 @@ export class Shapes {
   }
 
   /**
-   * The fields of `old` that `next` lacks, at any depth. The fields within those are left out.
+   * The fields of `old` that `next` lacks in an object whose fields it lists, at any depth. The fields within those are left out.
    *
-   * @param counts selects the objects of `next` that can lack a field. Default: those that list their fields
+   * @param onlyRefused only those that a strict object of `next` refuses to read. Each alternative counts alone, so a path can repeat
    */
-  listLostFields(
-    old: Shape,
-    next: Shape,
-    counts = ({ properties }: Shape): boolean => properties !== undefined,
-  ): readonly FieldPath[] {
-    const [before, after] = [old, next].map((shape) => this.listChoices(shape));
+  listLostFields(old: Shape, next: Shape, onlyRefused = false): readonly FieldPath[] {
+    const [before, all] = [old, next].map((shape) => this.listChoices(shape));
+    if (onlyRefused && before.length !== 1)
+      return before.flatMap((one) => this.listLostFields(one, next, true));
+    const readers = onlyRefused ? all.filter((choice) => !this.#excludes(choice, before[0])) : [];
+    const after = readers.length > 0 ? readers : all;
+    const isLacking = after.some((choice) => (onlyRefused ? isStrict(choice) : 'properties' in choice));
     const enter = (step: string | null, find: (choice: Shape) => Shape | undefined): readonly FieldPath[] => {
       const [a, b] = [before, after].map((choices) => choices.map(find).filter((part) => part !== undefined));
       if (a.length === 0) return [];
       if (b.length > 0)
-        return this.listLostFields({ anyOf: a }, { anyOf: b }, counts).map((rest) => [step, ...rest]);
-      return step !== null && after.some(counts) ? [[step]] : [];
+        return this.listLostFields({ anyOf: a }, { anyOf: b }, onlyRefused).map((rest) => [step, ...rest]);
+      return step !== null && isLacking ? [[step]] : [];
     };
     const names = new Set(before.flatMap(({ properties = {} }) => Object.keys(properties)));
     return [
@@ -190,7 +189,7 @@ export class Shapes {
   listChoices(shape: Shape): readonly Shape[] {
     this.#charge(1);
     const { anyOf, default: _, ...rest } = shape;
-    if (anyOf?.every((choice) => isDisjoint(choice, rest)) === true)
+    if (anyOf?.every((choice) => this.#canMerge(choice, rest)) === true)
       return anyOf.flatMap((choice) => this.listChoices({ ...rest, ...choice }));
     const { type } = shape;
     return Array.isArray(type) ? type.map((one: unknown) => ({ ...shape, type: one })) : [shape];
@@ -218,12 +217,7 @@ export class Shapes {
       ...rest,
       ...(oneOf !== undefined && { anyOf: oneOf }),
       ...(constant !== undefined && { enum: [constant] }),
-    }).filter(
-      ([name, value]) =>
-        KEPT_ANNOTATIONS.includes(name) ||
-        isRule(name, value) ||
-        (name === '$comment' && typeof value === 'string' && value.startsWith(READ_RULE_PREFIX)),
-    );
+    }).filter(([name, value]) => name === 'default' || isRule(name, value) || isReadRule(name, value));
     const hidesReference = ([name, value]: [string, unknown]): boolean =>
       !WITH_SCHEMAS.includes(name) &&
       !WITH_NAMED_SCHEMAS.includes(name) &&
@@ -239,7 +233,7 @@ export class Shapes {
       target === undefined || open.has(target)
         ? { $recursion: open.get(target) ?? null }
         : this.#convert(target, root, new Map([...open, [target, place.join('/')]]), place);
-    return isDisjoint(own, referred) ? { ...referred, ...own } : { allOf: [referred, own] };
+    return this.#canMerge(own, referred) ? { ...referred, ...own } : { allOf: [referred, own] };
   }
 
   /**
@@ -303,7 +297,11 @@ export class Shapes {
       wide.properties !== undefined &&
       (wide.additionalProperties ?? wide['patternProperties']) === undefined &&
       (findOthers(narrow) ?? narrow['patternProperties']) !== undefined;
-    return hasFields && !ignoresOthers && Object.keys(wide).every(keeps);
+    // A model without a read rule accepts more, but may read it as another value. One that is no longer strict does not.
+    const lostRules = Object.keys(narrow).filter(
+      (name) => isReadRule(name, narrow[name]) && !(name === '$comment' && isStrict(narrow)),
+    );
+    return hasFields && !ignoresOthers && [...Object.keys(wide), ...lostRules].every(keeps);
   }
 
   /** Other rules, such as `minProperties`, are left out. */
@@ -327,6 +325,13 @@ export class Shapes {
   #widenArrays(a: Shape, b: Shape): Shape {
     const isTuple = (a['prefixItems'] ?? b['prefixItems']) !== undefined;
     return { type: 'array', ...(!isTuple && { items: this.widen(a.items ?? {}, b.items ?? {}) }) };
+  }
+
+  /** Whether the keywords of both fit into one schema. Zod 4.6.7 can repeat those of a model beside the reference to it. */
+  #canMerge(a: Shape, b: Shape): boolean {
+    return Object.keys(a).every(
+      (name) => name === 'default' || !(name in b) || this.#toText(a[name]) === this.#toText(b[name]),
+    );
   }
 
   #toText(value: unknown): string {
@@ -440,8 +445,10 @@ function isRule(keyword: string, value: unknown): boolean {
     : KEYWORDS.has(keyword) && !OMITTED.includes(keyword);
 }
 
-function isDisjoint(a: Shape, b: Shape): boolean {
-  return Object.keys(a).every((name) => name === 'default' || !(name in b));
+/** Whether a cluster ignores this keyword, although it says how a model reads a value. */
+function isReadRule(keyword: string, value: unknown): boolean {
+  if (keyword === '$comment') return typeof value === 'string' && value.startsWith(READ_RULE_PREFIX);
+  return keyword === 'format' ? !isRule(keyword, value) : /^content(?:Encoding|MediaType)$/.test(keyword);
 }
 
 function compareNumbers(a: unknown, b: unknown): number {

@@ -115,7 +115,8 @@ function fitToCodec({ zodSchema, jsonSchema }: ZodPart): void {
   }
   if (!Number.isInteger(jsonSchema['multipleOf'])) delete jsonSchema['multipleOf'];
   const { required = [] } = jsonSchema as { readonly required?: readonly string[] };
-  if (shape !== undefined) {
+  // The copy of a model that has an id refers to it, and has no fields of its own.
+  if (shape !== undefined && 'properties' in jsonSchema) {
     // Zod 4.6.7 refuses a missing key for `z.unknown()`, although that field accepts undefined.
     const refused = new Set(read(zodSchema, {})?.issues?.map(({ path }) => path?.[0]));
     jsonSchema['required'] = Object.keys(shape).filter((name) => {

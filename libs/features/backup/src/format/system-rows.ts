@@ -26,8 +26,8 @@ import { readStoredValue, type StoredValue } from './stored-value.ts';
 
 /** The restored metadata of a cluster. The members are those of the new cluster. */
 export interface SystemRows {
-  /** The jobs of the kind `statement` that had not ended. Jobs are not restored. */
-  readonly unfinishedStatements: readonly { readonly id: string; readonly query: string }[];
+  /** The jobs of the kind `statement` that had rows left. Jobs are not restored. */
+  readonly unfinishedStatements: readonly UnfinishedStatement[];
   /** Including the internal ones. */
   readonly keyspaces: readonly KeyspaceRecord[];
   readonly indexes: readonly IndexRecord[];
@@ -43,11 +43,19 @@ export interface SystemRows {
   readonly webhooks: readonly SystemRow[];
 }
 
+export interface UnfinishedStatement {
+  readonly id: string;
+  readonly query: string;
+  /** The first key that no batch has covered, in base64url; null after the last batch, and undefined before the first. */
+  readonly next?: string | null | undefined;
+}
+
 export interface SystemRow extends StoredValue {
   readonly key: Uint8Array;
 }
 
 const API_KEYS = 'api-key/';
+const JOB_CHECKPOINTS = 'job-checkpoint/';
 const KEYSPACE_ENDS = 'ended-keyspace/';
 const COUNTERS = [KEYSPACE_COUNTER_KEY, INDEX_COUNTER_KEY].map((key) => decodeUtf8(key));
 
@@ -65,7 +73,8 @@ export async function systemRowsAt(
   const apiKeys: SystemRow[] = [];
   const dynamoDbCredentials: SystemRow[] = [];
   const keyspaceEnds: SystemRow[] = [];
-  const unfinishedStatements: SystemRows['unfinishedStatements'][number][] = [];
+  const statements: UnfinishedStatement[] = [];
+  const checkpoints = new Map<string, Pick<UnfinishedStatement, 'next'> | undefined>();
   const use = (row: { readonly key: Uint8Array; readonly value: Uint8Array }): undefined => {
     const name = decodeUtf8(row.key) ?? '';
     const stored = readStoredValue(row.value);
@@ -90,7 +99,9 @@ export async function systemRowsAt(
     } else if (name.startsWith('job/')) {
       const { id = '', kind, endedAtMs, parameters }: StoredJob = decodeJsonObject(stored.value) ?? {};
       if (kind === 'statement' && endedAtMs === undefined)
-        unfinishedStatements.push({ id, query: parameters?.query ?? '' });
+        statements.push({ id, query: parameters?.query ?? '' });
+    } else if (name.startsWith(JOB_CHECKPOINTS)) {
+      checkpoints.set(name.slice(JOB_CHECKPOINTS.length), decodeJsonObject(stored.value));
     } else if (name.startsWith(WEBHOOK_PREFIX)) {
       webhooks.push({ key: utf8(name), ...stored });
     }
@@ -109,7 +120,9 @@ export async function systemRowsAt(
     apiKeys,
     dynamoDbCredentials,
     keyspaceEnds,
-    unfinishedStatements,
+    unfinishedStatements: statements
+      .map((one) => ({ ...one, next: checkpoints.get(one.id)?.next }))
+      .filter(({ next }) => next !== null),
     webhooks:
       webhooks.length === 0
         ? []

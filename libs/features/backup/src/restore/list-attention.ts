@@ -1,9 +1,10 @@
 import type { KeyspaceInfo } from '@holdfast/client';
+import { formatKey, fromBase64 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { type KeyspaceRecord, companionName } from '@holdfast/catalog';
 import { failReplacedFeeds, listFeeds } from '../cluster/feed-continuation.ts';
 import { retrying } from '../cluster/retry.ts';
-import type { SystemRows } from '../format/system-rows.ts';
+import type { SystemRows, UnfinishedStatement } from '../format/system-rows.ts';
 import type { BackupWorld, TaskOptions } from '../task.ts';
 import { type Attention, formatCommand } from './attention.ts';
 import { listAffectedMigrations } from './affected-migrations.ts';
@@ -33,11 +34,7 @@ export async function finishCluster(
     ...(apiKeys
       ? []
       : await listStoppedSchedules(world.client).catch(unchecked('Schedules', 'holdfast schedule list'))),
-    ...system.unfinishedStatements.map(({ id, query }): Attention => ({
-      kind: 'job',
-      problem: `The statement of the job ${id} was unfinished, and jobs are not restored. Restrict it to the rows that it has not changed, and then remove the comment sign.`,
-      command: `# ${formatCommand('holdfast job start statement', [`query=${query}`])}`,
-    })),
+    ...system.unfinishedStatements.map(describeStatement),
     ...(await listAffectedMigrations(world, 'cluster', signal).catch(
       unchecked('Migrations', 'holdfast migrate --dry-run'),
     )),
@@ -78,5 +75,17 @@ function unchecked(subject: string, command: string): (error: unknown) => readon
   return (error) => {
     if (!(error instanceof HoldfastError)) throw error;
     return [{ kind: 'unchecked', problem: `${subject} could not be checked (${error.code}).`, command }];
+  };
+}
+
+function describeStatement({ id, query, next }: UnfinishedStatement): Attention {
+  const advice =
+    typeof next === 'string'
+      ? `It had reached the key ${JSON.stringify(formatKey(fromBase64(next)))}. Restrict it to that key and the later ones, and then remove the comment sign.`
+      : 'It had changed no row. To run it, remove the comment sign.';
+  return {
+    kind: 'job',
+    problem: `The statement of the job ${id} was unfinished, and jobs are not restored. ${advice}`,
+    command: `# ${formatCommand('holdfast job start statement', [`query=${query}`])}`,
   };
 }

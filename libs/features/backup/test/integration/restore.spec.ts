@@ -9,7 +9,7 @@ import {
 import { endedKeyspaceKey, SYSTEM_KEYSPACE_ID, WEBHOOK_CHANGES_KEY, WEBHOOK_PREFIX } from '@holdfast/catalog';
 import { HoldfastError } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
-import { decodeUtf8, type KeyspaceId, Prng, sleep, utf8 } from '@holdfast/io';
+import { base64Url, decodeUtf8, type KeyspaceId, Prng, sleep, utf8 } from '@holdfast/io';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { SimDisk } from '@holdfast/sim';
 import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
@@ -277,20 +277,23 @@ describe('a restore into a new cluster', () => {
     async (apiKeys) => {
       const source = new World();
       const { id: backup } = await source.run(async () => {
-        await source.client.execute({
-          kind: OpKind.put,
-          keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId,
-          key: utf8('api-key/ab'),
-          value: utf8('{}'),
+        const job = (id: string) => ({
+          id,
+          kind: 'statement',
+          parameters: { query: 'DELETE FROM a WHERE TRUE' },
         });
-        await source.client.execute({
-          kind: OpKind.put,
-          keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId,
-          key: utf8('job/1'),
-          value: utf8(
-            '{"id": "1", "kind": "statement", "parameters": {"query": "DELETE FROM a WHERE TRUE"}}',
-          ),
-        });
+        for (const [key, value] of Object.entries({
+          'api-key/ab': {},
+          ...Object.fromEntries(['1', '2', '3'].map((id) => [`job/${id}`, job(id)])),
+          'job-checkpoint/2': { next: base64Url(utf8('k500')) },
+          'job-checkpoint/3': { next: null },
+        }))
+          await source.client.execute({
+            kind: OpKind.put,
+            keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId,
+            key: utf8(key),
+            value: utf8(JSON.stringify(value)),
+          });
         for (const id of ['ab', 'root'])
           await source.client.jobSchedules.put(`of-${id}`, YEARLY, { id, tenant: 'a' });
         return createBackup(source.backups);
@@ -307,6 +310,10 @@ describe('a restore into a new cluster', () => {
         expect(attention.at(-1)?.command).toBe(
           "# holdfast job start statement 'query=DELETE FROM a WHERE TRUE'",
         );
+        expect(attention.filter(({ kind }) => kind === 'job').map(({ problem }) => problem)).toEqual([
+          expect.stringMatching(/job 1 .* changed no row/),
+          expect.stringMatching(/job 2 .* reached the key "k500"/),
+        ]);
         expect(attention.some(({ command }) => command.includes('holdfast job schedule set of-ab'))).toBe(
           !apiKeys,
         );

@@ -22,9 +22,9 @@ beforeAll(async () => {
 });
 afterAll(() => db.close());
 
-/** A keyspace of counters, which also has the records. @returns a migration that increments them */
+/** A keyspace of counters, and one for the records with the suffix `_records`. @returns a migration that increments them */
 async function fill(name: string, rows = ROWS): Promise<Readonly<Record<string, string>>> {
-  await db.keyspaces.create(name);
+  for (const one of [name, `${name}_records`]) await db.keyspaces.create(one);
   await db.keyspace(name).setMany(Array.from({ length: rows }, (_, i) => [`k${i}`, { n: 0 }] as const));
   return { '1_add.sql': `UPDATE ${name} SET n = n + 1 WHERE n IS NOT NULL` };
 }
@@ -54,10 +54,10 @@ it('applies files for a plain HTTP client, and lists their history', async () =>
 });
 
 it('runs each statement with the rights of the caller, and records it in its name', async () => {
-  const keyspace = 'mig_rights';
-  const files = { ...(await fill(keyspace, 2)), '2_index.sql': `\nCREATE INDEX n ON ${keyspace} (n)` };
+  const keyspace = 'mig_rights_records';
+  const files = { ...(await fill('mig_rights', 2)), '2_index.sql': '\nCREATE INDEX n ON mig_rights (n)' };
   const [writer, admin] = await Promise.all(
-    ['write', 'admin'].map((role) => createApiKey(cluster, { role, keyspace })),
+    ['write', 'admin'].map((role) => createApiKey(cluster, { role, keyspace: 'mig_rights*' })),
   );
   await using asWriter = await connectToGateway(cluster.gatewayUrl, { token: writer.key });
   await expect(migrate(asWriter, files)).rejects.toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
@@ -79,8 +79,8 @@ it('runs each statement with the rights of the caller, and records it in its nam
 });
 
 it('lets concurrent callers share one run', async () => {
-  const keyspace = 'mig_shared';
-  const files = await fill(keyspace);
+  const keyspace = 'mig_shared_records';
+  const files = await fill('mig_shared');
   // Both wait for this lock, so that both have begun before either runs.
   const lock = await db.lock('migrate', { keyspace });
   await expect(migrate(db, files, { keyspace, waitMs: 0 })).rejects.toMatchObject({ code: 'HF_LOCK_BUSY' });
@@ -90,12 +90,12 @@ it('lets concurrent callers share one run', async () => {
   const applied = { migration: { file: '1_add.sql', changed: ROWS } };
   expect(events.filter(({ kind }) => kind === 'applied')).toMatchObject([applied, applied]);
   expect(events.find(({ kind }) => kind === 'progress')).toMatchObject({ migration: { state: 'partial' } });
-  expect(await countChanged(keyspace)).toBe(ROWS);
+  expect(await countChanged('mig_shared')).toBe(ROWS);
 });
 
 it('ends a request when its caller leaves, or its key is revoked', FULL_SCALE_ONLY, async () => {
-  const keyspace = 'mig_ended';
-  const files = await fill(keyspace, 2);
+  const keyspace = 'mig_ended_records';
+  const files = await fill('mig_ended', 2);
   await using lock = await db.lock('migrate', { keyspace });
   const abort = new AbortController();
   await expect(
@@ -103,7 +103,7 @@ it('ends a request when its caller leaves, or its key is revoked', FULL_SCALE_ON
   ).rejects.toMatchObject({
     code: 'HF_CANCELLED',
   });
-  const { id, key } = await createApiKey(cluster, { role: 'write', keyspace });
+  const { id, key } = await createApiKey(cluster, { role: 'write', keyspace: 'mig_ended*' });
   await using revoked = await connectToGateway(cluster.gatewayUrl, { token: key });
   const onEvent = (): void => void db.access.revokeKey(id);
   await expect(migrate(revoked, files, { keyspace, onEvent })).rejects.toMatchObject({

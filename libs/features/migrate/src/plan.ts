@@ -2,6 +2,7 @@ import type { ApplyMigrationsOptions, MigrationState } from '@holdfast/client';
 import { badRequest, HoldfastError } from '@holdfast/wire';
 import { checkFiles, listUsedKeyspaces, type MigrationRecord } from './history.ts';
 import type { Migration } from './migration-files.ts';
+import { MIGRATIONS_KEYSPACE } from './migration-lock.ts';
 import { formatList } from './name-list.ts';
 import type { History } from './records.ts';
 
@@ -80,7 +81,7 @@ export function listStates(
 /**
  * The migrations that a run has to apply, in order.
  *
- * @throws HoldfastError `HF_CONFLICT` if one is in doubt, or waits behind one that was not requested; `HF_BAD_REQUEST` if one has a
+ * @throws HoldfastError `HF_CONFLICT` if one is in doubt, waits behind one that was not requested, or may have run with other records; `HF_BAD_REQUEST` if one has a
  * gap; as {@link listStates}
  */
 export function planRun(
@@ -92,7 +93,8 @@ export function planRun(
   if (to !== undefined && !migrations.some(({ version }) => version === to))
     throw badRequest(`there is no migration ${to}`);
   const states = listStates(migrations, history, acceptEdit);
-  refuseDoubts(states);
+  refuseDoubts(states, history.keyspace);
+  if (history.isNew) refuseExistingKeyspaces(migrations, history);
   const applied = new Set(states.filter(({ state }) => state === 'applied').map(({ version }) => version));
   const due = migrations.filter(({ version }) => !applied.has(version) && version <= (to ?? version));
   const heldAt = onRequest ? -1 : due.findIndex(({ isOnRequest }) => isOnRequest);
@@ -112,6 +114,17 @@ export function planRun(
   return due;
 }
 
+/** Without records, only the keyspaces that the files create show that these have run, as after a mistake in the name of the records. */
+function refuseExistingKeyspaces(migrations: readonly Migration[], { keyspace, keyspaces }: History): void {
+  const existing = new Set(keyspaces.flatMap(({ name, state }) => (state === 'active' ? name : [])));
+  for (const { file, steps } of migrations)
+    for (const { action, line } of steps)
+      if (action.kind === 'createKeyspace' && !action.isConditional && existing.has(action.keyspace))
+        throw conflictError(
+          `${file}:${line}: ${action.keyspace} exists already, but ${keyspace} has no records of migrations. If these files have run, name the keyspace of their records with --keyspace, or mark them with "migrate resolve --applied <numbers>". Otherwise write IF NOT EXISTS`,
+        );
+}
+
 /** A statement could delete the records, so that migrations would run again. @throws HoldfastError `HF_BAD_REQUEST` */
 export function refuseUseOfRecords(migrations: readonly Migration[], keyspace: string): void {
   for (const { file, steps } of migrations) {
@@ -124,12 +137,13 @@ export function refuseUseOfRecords(migrations: readonly Migration[], keyspace: s
 }
 
 /** @throws HoldfastError `HF_CONFLICT` with those of these migrations that are in doubt */
-export function refuseDoubts(states: readonly MigrationState[]): void {
+export function refuseDoubts(states: readonly MigrationState[], keyspace: string): void {
   const doubts = states.filter(({ state }) => state === 'in_doubt');
   if (doubts.length === 0) return;
   const keyspaces = [...new Set(doubts.flatMap(({ restored = [] }) => restored))];
+  const option = keyspace === MIGRATIONS_KEYSPACE ? '' : ` --keyspace ${keyspace}`;
   throw conflictError(
-    `after a restore or a new creation of ${formatList(keyspaces)}, these migrations are in doubt: ${formatList(doubts.map(({ file }) => file))}. Look at the data, and mark each of them with "migrate resolve --applied <numbers> --pending <numbers>"`,
+    `after a restore or a new creation of ${formatList(keyspaces)}, these migrations are in doubt: ${formatList(doubts.map(({ file }) => file))}. Look at the data, and mark each of them with "migrate resolve${option} --applied <numbers> --pending <numbers>"`,
   );
 }
 

@@ -1,14 +1,18 @@
 import { type KeyspaceInfo, readInterval } from '@holdfast/client';
 import { decodeUtf8, equalBytes, utf8 } from '@holdfast/io';
-import { badRequest, hasCode } from '@holdfast/wire';
+import { badRequest, hasCode, type HoldfastError } from '@holdfast/wire';
 import { Checkpoint } from './checkpoint.ts';
 import type { MigrationRecord } from './history.ts';
 import type { MigrationClient } from './migration-client.ts';
 import { findRestored, type KnownKeyspaces } from './restores.ts';
 
-/** The keys of the records begin with it, so that the keyspace can have other rows, although no migration can use them. */
+/** The keys of the records begin with it, so that one short scan tells whether a keyspace has any. */
 export const RECORD_PREFIX = 'migration/';
 const RECORDS = { start: utf8(RECORD_PREFIX), end: utf8('migration0') };
+const OTHER_ROWS = [
+  { start: new Uint8Array(), end: RECORDS.start },
+  { start: RECORDS.end, end: new Uint8Array() },
+];
 const KNOWN_KEY = `${RECORD_PREFIX}keyspaces`;
 
 /** The records of one application's migrations, compared with the keyspaces of the cluster. */
@@ -24,6 +28,8 @@ export interface History {
   readonly known: KnownKeyspaces;
   /** The row from which `known` was read. */
   readonly knownRow: Checkpoint<KnownKeyspaces>;
+  /** No run and no mark had stored anything when the keyspaces were listed. */
+  readonly isNew: boolean;
   /** See {@link findRestored}. */
   readonly restored: ReadonlySet<string>;
 }
@@ -31,23 +37,24 @@ export interface History {
 /**
  * A keyspace that does not exist has no records.
  *
- * @throws HoldfastError `HF_BAD_REQUEST` if the keyspace has other rows under the prefix
+ * @throws HoldfastError `HF_BAD_REQUEST` if the keyspace is leaderless, or has other rows under the prefix
  */
 export async function readHistory(client: MigrationClient, keyspace: string): Promise<History> {
   const knownRow = new Checkpoint<KnownKeyspaces>(client, keyspace, KNOWN_KEY);
-  const readKnown = async (): Promise<KnownKeyspaces> => (await knownRow.read().catch(orMissing)) ?? {};
+  const readKnown = async (): Promise<KnownKeyspaces> =>
+    (await knownRow.read().catch(orMissing(keyspace))) ?? {};
   for (;;) {
     const rows = await readRecords(client, keyspace);
     const known = await readKnown();
     const { revision } = knownRow;
     const keyspaces = await client.keyspaces.list();
     const restored = findRestored(known, keyspaces);
-    if (restored.size > 0) await readKnown();
-    // A run that has dropped and created a keyspace between these reads must not be taken for a restore.
+    if (restored.size > 0 || revision === 0) await readKnown();
+    // A keyspace that a run has created between these reads must not be taken for a restored one, or for one of other records.
     if (knownRow.revision !== revision) continue;
     const records = rows.map(([record]) => record).sort((a, b) => a.version - b.version);
     const revisions = new Map(rows.map(([{ version }, at]) => [version, at]));
-    return { keyspace, records, revisions, keyspaces, known, knownRow, restored };
+    return { keyspace, records, revisions, keyspaces, known, knownRow, isNew: revision === 0, restored };
   }
 }
 
@@ -65,13 +72,28 @@ export async function readRecords(
       const row = parseRow(value);
       const isKnownKey = equalBytes(key, knownKey);
       if (isKnownKey ? row === undefined : !isRecord(row))
-        throw badRequest(
-          `${keyspace} has rows under ${RECORD_PREFIX} that are not records of migrations: choose another keyspace`,
-        );
+        throw unsuitableError(keyspace, `has other rows under ${RECORD_PREFIX}`);
       if (!isKnownKey) rows.push([row as MigrationRecord, revision]);
     },
-  ).catch(orMissing);
+  ).catch(orMissing(keyspace));
   return rows;
+}
+
+/**
+ * Creates the keyspace for the first records, or checks an existing one. Beside data, a statement of the application could change them.
+ *
+ * @throws HoldfastError `HF_BAD_REQUEST` if it has other rows
+ */
+export async function prepareKeyspace(
+  client: MigrationClient,
+  { keyspace, keyspaces }: History,
+): Promise<void> {
+  if (!keyspaces.some(({ name }) => name === keyspace)) return void (await client.keyspaces.create(keyspace));
+  const refuse = (): never => {
+    throw unsuitableError(keyspace, 'has other rows');
+  };
+  for (const interval of OTHER_ROWS)
+    await readInterval({ ...interval, limit: 1 }, (page) => client.execute({ ...page, keyspace }), refuse);
 }
 
 function parseRow(value: Uint8Array): object | undefined {
@@ -99,7 +121,16 @@ function isRecord({
   );
 }
 
-function orMissing(error: unknown): undefined {
-  if (!hasCode(error, 'HF_KEYSPACE_NOT_FOUND')) throw error;
-  return undefined;
+/** Handles the error of a read: a missing keyspace has no rows, and a leaderless one has no strong reads. */
+function orMissing(keyspace: string): (error: unknown) => undefined {
+  return (error) => {
+    if (hasCode(error, 'HF_KEYSPACE_NOT_FOUND')) return undefined;
+    throw hasCode(error, 'HF_UNSUPPORTED') ? unsuitableError(keyspace, 'is leaderless') : error;
+  };
+}
+
+function unsuitableError(keyspace: string, reason: string): HoldfastError {
+  return badRequest(
+    `${keyspace} cannot have the records of migrations, because it ${reason}: choose a new keyspace`,
+  );
 }

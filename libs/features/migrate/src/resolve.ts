@@ -2,7 +2,7 @@ import type { MigrationState, Resolution } from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
 import { badRequest } from '@holdfast/wire';
 import { type Effects, isUnchangedSince, putJson } from './checkpoint.ts';
-import { type MigrationRecord, toStatementRecord } from './history.ts';
+import { checkFiles, type MigrationRecord, toStatementRecord } from './history.ts';
 import type { MigrateOptions } from './migrate-options.ts';
 import type { MigrationClient } from './migration-client.ts';
 import type { Migration } from './migration-files.ts';
@@ -19,7 +19,8 @@ type Mark = (typeof MARKS)[number];
  * Stores what an operator has decided about migrations, in one transaction, and runs no statement.
  *
  * @returns the state of each migration afterwards
- * @throws HoldfastError `HF_CONFLICT` unless every migration in doubt is marked; `HF_BAD_REQUEST` for a mark that is impossible;
+ * @throws HoldfastError `HF_CONFLICT` unless every migration in doubt is marked; `HF_BAD_REQUEST` for a mark that is impossible, or
+ * files that contradict the records;
  * `HF_LOCK_BUSY` during a run
  */
 export async function resolveMigrations(
@@ -30,16 +31,26 @@ export async function resolveMigrations(
   const { keyspace } = options;
   refuseUseOfRecords(migrations, keyspace);
   const now = new Date(options.wallMs()).toISOString();
+  const plan = (history: History): readonly MigrationRecord[] => {
+    const written = planResolution(listEntries(migrations, history), options, now);
+    const result = new Map([...history.records, ...written].map((record) => [record.version, record]));
+    // The files of another application, given by mistake, would make its migrations run again or be skipped.
+    checkFiles(
+      migrations,
+      [...result.values()].sort((a, b) => a.version - b.version),
+      true,
+    );
+    return written;
+  };
   const unlocked = await readHistory(client, keyspace);
   // A request that is refused must not create the keyspace of the records.
-  planResolution(listEntries(migrations, unlocked), options, now);
+  plan(unlocked);
   await using lock = await tryLock(client, unlocked);
   if (lock === undefined) throw busyError();
   const history = await readHistory(client, keyspace);
-  const entries = listEntries(migrations, history);
-  const used = [keyspace, ...entries.flatMap((entry) => [...entry.used])];
+  const used = [keyspace, ...listEntries(migrations, history).flatMap((entry) => [...entry.used])];
   const known = remember(history.known, used, history.keyspaces);
-  const effects = toEffects(planResolution(entries, options, now), history);
+  const effects = toEffects(plan(history), history);
   if (!(await history.knownRow.write(known, effects))) throw overtakenError();
   return listEntries(migrations, await readHistory(client, keyspace)).map(({ state }) => state);
 }
@@ -63,6 +74,16 @@ function planResolution(entries: readonly Entry[], resolution: Resolution, now: 
   const lastApplied = entries.findLastIndex(({ state }) => marks.get(state.version) === 'applied');
   return entries.flatMap(({ migration, record, state: { version, file } }, i): MigrationRecord[] => {
     const pending = { version, file, statements: [] };
+    // A marked file may have been corrected or renamed, but not both.
+    if (
+      marks.has(version) &&
+      record !== undefined &&
+      record.file !== file &&
+      migration?.steps.at(0)?.digest !== record.statements[0].digest
+    )
+      throw badRequest(
+        `${file} seems to be another migration than ${record.file}, which has that number in the records: check --keyspace, or give the file that name`,
+      );
     switch (marks.get(version)) {
       case 'applied': {
         if (record?.applied_at !== undefined) return [];

@@ -64,7 +64,7 @@ function toAttention(
     );
   if (partial === '' || restored === 'keyspace') return [];
   return report(
-    `were not complete in the backup: ${partial}. The command continues them.`,
+    `were not complete in the backup: ${partial}. The command continues them; add --on-request for a file that needs it.`,
     'holdfast migrate',
   );
 }

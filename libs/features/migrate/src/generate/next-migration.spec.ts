@@ -130,6 +130,16 @@ describe('drops', () => {
     expect(listLines(change(before, after, { drop: [subject] })).join()).toMatch(/DROP|REMOVE/);
   });
 
+  it('asks about the parts of the keyspace default, which itself cannot be dropped', () => {
+    const compare = (state: KeyspaceState) => {
+      const written = new Map([['default', state]]);
+      return generateMigration({ declared: users(), written, cluster: written });
+    };
+    const { questions } = compare({ ...index, schema: '{}' });
+    expect(questions.map(({ subject }) => subject)).toEqual(['schema:default', 'index:default.i']);
+    expect(compare(EMPTY_KEYSPACE).differences).toEqual([]);
+  });
+
   it.each<GenerateOptions>([
     { drop: ['users.a', 'users.b', 'users.typo'] },
     { rename: { 'users.a': 'b' } },

@@ -97,9 +97,9 @@ export function generateMigration(
   const draft = new Draft(shapes, new Answers(options), options.lastFile);
   const changed = new Map<string, readonly string[]>();
   for (const name of new Set([...declared.keys(), ...written.keys()])) {
-    const [before, after] = [cluster.get(name), declared.get(name)];
-    // The keyspace `default` cannot be dropped.
-    if (after === undefined && name === 'default') continue;
+    // The keyspace `default` cannot be dropped, so it only loses its parts.
+    const after = declared.get(name) ?? (name === 'default' ? EMPTY_KEYSPACE : undefined);
+    const before = cluster.get(name);
     // A setting that neither side mentions belongs to the operator.
     const named = { ...written.get(name)?.settings, ...after?.settings };
     const parts = listDifferences(name, written.has(name) ? before : undefined, after, named, shapes);

@@ -11,7 +11,7 @@ import {
 } from '@holdfast/migrate';
 import { SimulatedCluster } from '@holdfast/sim';
 import { HoldfastError, OpKind } from '@holdfast/wire';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 
 const WAIT_MS_MAX = 3_600_000;
 const ROWS = 1500;
@@ -29,13 +29,17 @@ class World {
     return this.cluster.settle(this.client.ready(WAIT_MS_MAX).then(test), WAIT_MS_MAX);
   }
 
+  sleep(delayMs: number): Promise<void> {
+    return sleep(this.#clock, delayMs);
+  }
+
   migrate(
     files: Files,
     options: Partial<MigrateOptions> = {},
     client: DirectClient = this.client,
   ): Promise<number> {
     return migrate(client, parse(files), {
-      sleep: (delayMs) => sleep(this.#clock, delayMs),
+      sleep: (delayMs) => this.sleep(delayMs),
       wallMs: () => this.#clock.wallMs(),
       random: new Prng(1),
       keyspace: 'migrations',
@@ -96,6 +100,84 @@ it.each([
       '1.sql:1: t is the keyspace of the records',
     );
     expect(await world.client.query('SELECT * FROM t')).toEqual([]);
+  });
+});
+
+describe('another keyspace of records', () => {
+  const FILES = {
+    '1_create.sql': "CREATE KEYSPACE t; INSERT INTO t (_key, n) VALUES ('a', 0) ON CONFLICT DO NOTHING",
+    '2_add.sql': INCREMENT['1_add.sql'],
+  };
+
+  it('does not apply the files again to the keyspaces that they have created', async () => {
+    const world = new World();
+    await world.run(async () => {
+      await world.migrate(FILES);
+      await expect(world.migrate(FILES, { keyspace: 'typo' })).rejects.toThrow(
+        '1_create.sql:1: t exists already, but typo has no records',
+      );
+      expect(await world.client.keyspaces.describe('typo')).toBeUndefined();
+      await world.client.keyspaces.delete('migrations');
+      await expect(world.migrate(FILES)).rejects.toThrow('t exists already');
+      await world.resolve(FILES, { applied: [1, 2] });
+      expect([await world.migrate(FILES), await world.countByN()]).toEqual([0, [{ n: 1, c: 1 }]]);
+    });
+  });
+
+  it('lets concurrent first runs create a keyspace', async () => {
+    const world = new World();
+    await world.run(async () => {
+      const runs = Array.from({ length: 40 }, (_, i) => world.sleep(i).then(() => world.migrate(FILES)));
+      await Promise.all(runs);
+      expect(await world.countByN()).toEqual([{ n: 1, c: 1 }]);
+    });
+  });
+
+  it('is refused if it has data, or is leaderless', async () => {
+    const world = new World();
+    const { client } = world;
+    await world.run(async () => {
+      await client.keyspace('default').set('a', 1);
+      await client.keyspaces.create('loose', { replication: { mode: 'leaderless', factor: 1 } });
+      for (const keyspace of ['default', 'loose'])
+        await expect(world.migrate(FILES, { keyspace })).rejects.toThrow(
+          `${keyspace} cannot have the records`,
+        );
+      expect(await client.keyspace('default').count()).toBe(1);
+    });
+  });
+
+  it.each<[Resolution, Files, string]>([
+    [
+      { pending: [1, 2] },
+      { '1_b.sql': 'CREATE KEYSPACE b', '2_b.sql': 'DROP KEYSPACE t' },
+      'another migration',
+    ],
+    [{ applied: [1], pending: [2] }, { ...FILES, '1_create.sql': 'DROP KEYSPACE t' }, 'has changed'],
+  ])(
+    'keeps its records if the files of another application are marked: %j',
+    async (marks, others, reason) => {
+      const world = new World();
+      await world.run(async () => {
+        await world.migrate(FILES);
+        await world.client.keyspaces.delete('t');
+        await world.client.keyspaces.create('t');
+        await expect(world.resolve(others, marks)).rejects.toThrow(reason);
+        expect(await world.states(FILES)).toEqual(['in_doubt', 'in_doubt']);
+      });
+    },
+  );
+
+  it('is named in the command that ends a doubt', async () => {
+    const world = new World();
+    await world.run(async () => {
+      await world.migrate(FILES, { keyspace: 'own' });
+      await world.client.keyspaces.delete('t');
+      await world.client.keyspaces.create('t');
+      await expect(world.migrate(FILES, { keyspace: 'own' })).rejects.toThrow(
+        'resolve --keyspace own --applied',
+      );
+    });
   });
 });
 

@@ -26,7 +26,7 @@ import { readStoredValue, type StoredValue } from './stored-value.ts';
 
 /** The restored metadata of a cluster. The members are those of the new cluster. */
 export interface SystemRows {
-  /** The jobs of the kind `statement` that had rows left. Jobs are not restored. */
+  /** The jobs of the kind `statement` that had not ended, or had failed or been cancelled midway. Jobs are not restored. */
   readonly unfinishedStatements: readonly UnfinishedStatement[];
   /** Including the internal ones. */
   readonly keyspaces: readonly KeyspaceRecord[];
@@ -46,8 +46,8 @@ export interface SystemRows {
 export interface UnfinishedStatement {
   readonly id: string;
   readonly query: string;
-  /** The first key that no batch has covered, in base64url; null after the last batch, and undefined before the first. */
-  readonly next?: string | null | undefined;
+  /** The first key that no batch has covered, in base64url; undefined before the first batch. */
+  readonly next?: string | undefined;
 }
 
 export interface SystemRow extends StoredValue {
@@ -73,8 +73,8 @@ export async function systemRowsAt(
   const apiKeys: SystemRow[] = [];
   const dynamoDbCredentials: SystemRow[] = [];
   const keyspaceEnds: SystemRow[] = [];
-  const statements: UnfinishedStatement[] = [];
-  const checkpoints = new Map<string, Pick<UnfinishedStatement, 'next'> | undefined>();
+  const statements: (UnfinishedStatement & { readonly hasEnded: boolean })[] = [];
+  const checkpoints = new Map<string, { readonly next?: string | null } | undefined>();
   const use = (row: { readonly key: Uint8Array; readonly value: Uint8Array }): undefined => {
     const name = decodeUtf8(row.key) ?? '';
     const stored = readStoredValue(row.value);
@@ -98,8 +98,8 @@ export async function systemRowsAt(
       if (decodeKeyspaceEnd(stored.value).endedMs > 0) keyspaceEnds.push({ key: utf8(name), ...stored });
     } else if (name.startsWith('job/')) {
       const { id = '', kind, endedAtMs, parameters }: StoredJob = decodeJsonObject(stored.value) ?? {};
-      if (kind === 'statement' && endedAtMs === undefined)
-        statements.push({ id, query: parameters?.query ?? '' });
+      if (kind === 'statement')
+        statements.push({ id, query: parameters?.query ?? '', hasEnded: endedAtMs !== undefined });
     } else if (name.startsWith(JOB_CHECKPOINTS)) {
       checkpoints.set(name.slice(JOB_CHECKPOINTS.length), decodeJsonObject(stored.value));
     } else if (name.startsWith(WEBHOOK_PREFIX)) {
@@ -120,9 +120,10 @@ export async function systemRowsAt(
     apiKeys,
     dynamoDbCredentials,
     keyspaceEnds,
-    unfinishedStatements: statements
-      .map((one) => ({ ...one, next: checkpoints.get(one.id)?.next }))
-      .filter(({ next }) => next !== null),
+    unfinishedStatements: statements.flatMap(({ id, query, hasEnded }) => {
+      const next = checkpoints.get(id)?.next;
+      return next === null || (next === undefined && hasEnded) ? [] : { id, query, next };
+    }),
     webhooks:
       webhooks.length === 0
         ? []

@@ -1,5 +1,5 @@
 import type { KeyspaceInfo } from '@holdfast/client';
-import { formatKey, fromBase64 } from '@holdfast/io';
+import { decodeUtf8, fromBase64 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { type KeyspaceRecord, companionName } from '@holdfast/catalog';
 import { failReplacedFeeds, listFeeds } from '../cluster/feed-continuation.ts';
@@ -80,12 +80,20 @@ function unchecked(subject: string, command: string): (error: unknown) => readon
 
 function describeStatement({ id, query, next }: UnfinishedStatement): Attention {
   const advice =
-    typeof next === 'string'
-      ? `It had reached the key ${JSON.stringify(formatKey(fromBase64(next)))}. Restrict it to that key and the later ones, and then remove the comment sign.`
-      : 'It had changed no row. To run it, remove the comment sign.';
+    next === undefined
+      ? 'It had changed no row. To run it, remove the comment sign.'
+      : `Restrict it to the rows that it has not reached, ${describeKeysFrom(next)}, and then remove the comment sign.`;
   return {
     kind: 'job',
     problem: `The statement of the job ${id} was unfinished, and jobs are not restored. ${advice}`,
     command: `# ${formatCommand('holdfast job start statement', [`query=${query}`])}`,
   };
+}
+
+/** A condition to paste into the statement, unless a terminal cannot show the key. @param key in base64url */
+function describeKeysFrom(key: string): string {
+  const text = decodeUtf8(fromBase64(key));
+  return text === undefined || /\p{C}/u.test(text)
+    ? `which begin at the key base64url:${key}`
+    : `with _key >= '${text.replaceAll("'", "''")}'`;
 }

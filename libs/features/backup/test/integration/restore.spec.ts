@@ -285,7 +285,9 @@ describe('a restore into a new cluster', () => {
         for (const [key, value] of Object.entries({
           'api-key/ab': {},
           ...Object.fromEntries(['1', '2', '3'].map((id) => [`job/${id}`, job(id)])),
-          'job-checkpoint/2': { next: base64Url(utf8('k500')) },
+          ...Object.fromEntries(['4', '5'].map((id) => [`job/${id}`, { ...job(id), endedAtMs: 1 }])),
+          'job-checkpoint/2': { next: base64Url(utf8(String.raw`["it's\\`)) },
+          'job-checkpoint/4': { next: base64Url(utf8('a\n')) },
           'job-checkpoint/3': { next: null },
         }))
           await source.client.execute({
@@ -312,7 +314,8 @@ describe('a restore into a new cluster', () => {
         );
         expect(attention.filter(({ kind }) => kind === 'job').map(({ problem }) => problem)).toEqual([
           expect.stringMatching(/job 1 .* changed no row/),
-          expect.stringMatching(/job 2 .* reached the key "k500"/),
+          expect.stringContaining(String.raw`with _key >= '["it''s\\',`),
+          expect.stringMatching(/job 4 .* base64url:YQo,/),
         ]);
         expect(attention.some(({ command }) => command.includes('holdfast job schedule set of-ab'))).toBe(
           !apiKeys,

@@ -776,28 +776,27 @@ async def test_migrates_once_although_responses_are_lost(db: AsyncClient, proxy:
     name = f"test_{secrets.token_hex(6)}"
     records = f"{name}_records"
     files = {"1_create.sql": f"CREATE KEYSPACE {name}"}
-    assert await db.migrate(files, keyspace=records) == 1
+    files["records-keyspace.txt"] = records
+    assert await db.migrate(files) == 1
     await db.keyspace(name).set_many((f"k{i}", {"n": 0}) for i in range(1200))
     files["2_add.sql"] = f"UPDATE {name} SET n = n + 1 WHERE TRUE"
     files["3_drop.sql"] = f"-- holdfast:on-request\nDROP KEYSPACE {name}"
     events: list[MigrationEvent] = []
     proxy.loses = lambda data: b"event: progress" in data and proxy.lost == 0
     async with client_of(proxy.url) as unlucky:
-        await unlucky.migrate(files, keyspace=records, on_event=events.append)
+        await unlucky.migrate(files, on_event=events.append)
     assert proxy.lost == 1
     assert [item.value async for item in db.keyspace(name).scan()] == [{"n": 1}] * 1200
-    states = await db.migrations.status(files, keyspace=records)
+    states = await db.migrations.status(files)
     assert [(one.state, one.changed) for one in states] == [
         ("applied", 0),
         ("applied", 1200),
         ("pending", None),
     ]
-    assert await db.migrate(files, keyspace=records, on_request=True, on_event=events.append) == 1
+    assert await db.migrate(files, on_request=True, on_event=events.append) == 1
     assert events[-1] == MigrationEvent(
         "applied", replace((await db.migrations.list(keyspace=records))[-1], on_request=True)
     )
     with fails("HF_KEYSPACE_NOT_FOUND") as caught:
-        await db.migrate(
-            files | {"4.sql": f"CREATE KEYSPACE {name}_2", "5.sql": f"DROP KEYSPACE {name}"}, keyspace=records
-        )
+        await db.migrate(files | {"4.sql": f"CREATE KEYSPACE {name}_2", "5.sql": f"DROP KEYSPACE {name}"})
     assert caught.value.detail.startswith("5.sql:1: ")

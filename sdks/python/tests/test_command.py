@@ -19,7 +19,7 @@ def test_applies_a_directory_and_resolves_a_doubt(tmp_path: Path) -> None:
     source = str(Path(holdfast_kv.__file__).parents[1])
 
     def migrate(*words: str, status: int = 0) -> str:
-        options = ["-k", f"{name}_records", "--deadline-ms", str(PATIENCE_MS)]
+        options = ["--deadline-ms", str(PATIENCE_MS)]
         ended = subprocess.run(
             [sys.executable, "-m", "holdfast_kv", "migrate", *words, *options],
             cwd=tmp_path,
@@ -42,6 +42,7 @@ def test_applies_a_directory_and_resolves_a_doubt(tmp_path: Path) -> None:
         "1_create.sql": f"\ufeffCREATE KEYSPACE {name}; ALTER KEYSPACE {name} SET SCHEMA FROM 'json/a.json'",
         "2_fill.sql": f"INSERT INTO {name} (_key, n) VALUES ('a', 'one\r\ntwo')",
         "3_clear.sql": "-- holdfast:on-request\n-- holdfast:todo choose the rows",
+        "records-keyspace.txt": f"{name}_records\r\n",
         "json/a.json": '{"required": ["n"]}',
     }.items():
         (tmp_path / "migrations" / file).write_bytes(text.encode())
@@ -51,6 +52,7 @@ def test_applies_a_directory_and_resolves_a_doubt(tmp_path: Path) -> None:
 
     with Client(url, token=token, deadline_ms=PATIENCE_MS) as db:
         assert [item.value for item in db.keyspace(name).scan()] == [{"n": "one\r\ntwo"}]
+        assert len(db.migrations.list(keyspace=f"{name}_records")) == 2
         db.keyspaces.delete(name)
         db.keyspaces.create(name)
     assert "in doubt: 1_create.sql, 2_fill.sql" in migrate("migrations", status=1)

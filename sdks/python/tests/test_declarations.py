@@ -77,27 +77,32 @@ def name() -> str:
     return f"test_{secrets.token_hex(6)}"
 
 
+def create_files(name: str) -> dict[str, str]:
+    """A directory without migrations, whose records are in a keyspace of their own."""
+    return {"records-keyspace.txt": f"{name}_records"}
+
+
 def connection() -> dict[str, str]:
     return os.environ | {"HOLDFAST_URL": os.environ["GATEWAY_URL"], "HOLDFAST_TOKEN": os.environ["TOKEN"]}
 
 
 def generate_change(db: Client, name: str, old: type, new: type) -> str:
     """Creates a keyspace with one model, and returns the first migration to another."""
-    records = f"{name}_records"
-    files = db.migrations.compare({name: {"model": old}}, {}, keyspace=records).files
-    db.migrate(files, keyspace=records)
-    generated = db.migrations.compare({name: {"model": new}}, files, keyspace=records).files
+    files = create_files(name)
+    files |= db.migrations.compare({name: {"model": old}}, files).files
+    db.migrate(files)
+    generated = db.migrations.compare({name: {"model": new}}, files).files
     return generated[f"0002_change_{name}.sql"]
 
 
 def test_has_the_schema_of_the_codec_and_backfills_defaults_in_its_form(db: Client, name: str) -> None:
-    files: dict[str, str] = {}
+    files = create_files(name)
 
     def change(model: type) -> None:
         declaration: Declaration = {name: {"model": model, "indexes": {"i": {"fields": ["total"]}}}}
-        files.update(db.migrations.compare(declaration, files, keyspace=f"{name}_records").files)
-        db.migrate(files, keyspace=f"{name}_records", on_request=True)
-        result = db.migrations.compare(declaration, files, keyspace=f"{name}_records")
+        files.update(db.migrations.compare(declaration, files).files)
+        db.migrate(files, on_request=True)
+        result = db.migrations.compare(declaration, files)
         assert (result.obstacles, result.differences) == ([], [])
 
     change(Order)
@@ -129,12 +134,11 @@ def test_the_suggested_statements_keep_the_old_defaults(db: Client, name: str) -
         limit: int | None = 10
         tags: list[str] = Field(default=["news"])
 
-    records = f"{name}_records"
-    files: dict[str, str] = {}
+    files = create_files(name)
     for model in (Old, New):
-        generated = db.migrations.compare({name: {"model": model}}, files, keyspace=records).files
+        generated = db.migrations.compare({name: {"model": model}}, files).files
         files |= {file: re.sub(r"-- holdfast:todo .*?: ", "", text) for file, text in generated.items()}
-        db.migrate(files, keyspace=records, on_request=True)
+        db.migrate(files, on_request=True)
         if model is Old:
             db.keyspace(name).set("a", {})
     assert [row.value for row in db.keyspace(name, New).scan()] == [New(limit=None, tags=[])]
@@ -236,7 +240,7 @@ def test_refuses_a_model_that_does_not_read_its_aliases(db: Client, name: str) -
         first_name: str = Field(alias="firstName")
 
     with fails("HF_BAD_REQUEST"):
-        db.migrations.compare({name: {"model": ByName}}, {}, keyspace=f"{name}_records")
+        db.migrations.compare({name: {"model": ByName}}, create_files(name))
 
 
 def test_requires_the_tags_of_a_union_so_that_rows_without_them_get_a_gap(db: Client, name: str) -> None:
@@ -326,7 +330,7 @@ def test_refuses_a_model_whose_serializer_hides_its_fields(db: Client, name: str
             return handler(self)
 
     with fails("HF_BAD_REQUEST"):
-        db.migrations.compare({name: {"model": Compact}}, {}, keyspace=f"{name}_records")
+        db.migrations.compare({name: {"model": Compact}}, create_files(name))
 
 
 def test_the_commands_write_check_and_ask(db: Client, name: str, tmp_path: Path) -> None:
@@ -335,7 +339,7 @@ def test_the_commands_write_check_and_ask(db: Client, name: str, tmp_path: Path)
             f"from pydantic import BaseModel\nclass User(BaseModel):\n    {field}: str\n"
             f"keyspaces = {{'{name}': {{'model': User}}}}"
         )
-        options = ("--declaration", field, "--keyspace", f"{name}_records")
+        options = ("--declaration", field)
         command = [sys.executable, "-m", "holdfast_kv", "migrate", *args, *options]
         streams = {
             "stdin": subprocess.DEVNULL,
@@ -344,11 +348,13 @@ def test_the_commands_write_check_and_ask(db: Client, name: str, tmp_path: Path)
         } | streams
         return subprocess.run(command, cwd=tmp_path, env=connection(), text=True, check=False, **streams)
 
+    (tmp_path / "migrations").mkdir()
+    (tmp_path / "migrations" / "records-keyspace.txt").write_text(f"{name}_records")
     assert run("check", field="nick").returncode == 1
     assert run("new", "--name", "users", field="nick").stdout.startswith("migrations/0001_users.sql\n")
     pending = run("new", field="nick")
     assert (pending.returncode, pending.stdout) == (1, "The migration 0001_users.sql is not applied.\n")
-    db.migrate(tmp_path / "migrations", keyspace=f"{name}_records")
+    db.migrate(tmp_path / "migrations")
     db.keyspace(name).set("a", {"nick": "ada"})
 
     unasked = run("new", field="handle")
@@ -360,7 +366,7 @@ def test_the_commands_write_check_and_ask(db: Client, name: str, tmp_path: Path)
     assert run("new", field="handle", stdin=terminal, stderr=terminal).returncode == 0
     for descriptor in (user, terminal):
         os.close(descriptor)
-    db.migrate(tmp_path / "migrations", keyspace=f"{name}_records", on_request=True)
+    db.migrate(tmp_path / "migrations", on_request=True)
     assert [row.value for row in db.keyspace(name).scan()] == [{"handle": "ada"}]
     assert run("check", field="handle").returncode == 0
 

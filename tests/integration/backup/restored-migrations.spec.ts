@@ -15,7 +15,7 @@ const IN_DOUBT = {
   retryable: false,
   detail: expect.stringContaining('in doubt') as string,
 };
-const LOOK = 'holdfast migrate --dry-run --keyspace history';
+const LOOK = 'holdfast migrate --dry-run';
 /** The digits of a counter show which statements have run, and in which order. */
 const append = (keyspace: string, digit: number): string =>
   `UPDATE ${keyspace} SET n = n * 10 + ${digit} WHERE TRUE;`;
@@ -23,12 +23,13 @@ const openStore = (): DirectoryStore => new DirectoryStore(new SimDisk({ seed: 1
 
 /** The keyspaces `a` and `b` with one counter each, and a backup of them. */
 class World extends BackupCluster {
-  readonly files: Record<string, string> = Object.fromEntries(
-    ['a', 'b'].map((name, i) => [
+  readonly files: Record<string, string> = Object.fromEntries([
+    ['records-keyspace.txt', 'history'],
+    ...['a', 'b'].map((name, i): [string, string] => [
       `${i}.sql`,
       `CREATE KEYSPACE ${name}; INSERT INTO ${name} (_key, n) VALUES ('k', 0)`,
     ]),
-  );
+  ]);
 
   static test(test: (world: World, backup: string) => Promise<void>): () => Promise<void> {
     return () => {
@@ -56,7 +57,7 @@ class World extends BackupCluster {
   }
 
   resolve(resolution: Resolution): Promise<unknown> {
-    return resolveMigrations(this.client, this.files, { ...resolution, keyspace: 'history' });
+    return resolveMigrations(this.client, this.files, resolution);
   }
 
   async backUp(): Promise<string> {
@@ -74,7 +75,7 @@ class World extends BackupCluster {
   }
 
   async listInDoubt(): Promise<readonly number[]> {
-    const states = await listMigrations(this.client, this.files, { keyspace: 'history' });
+    const states = await listMigrations(this.client, this.files);
     return states.filter(({ state }) => state === 'in_doubt').map(({ version }) => version);
   }
 
@@ -284,7 +285,9 @@ it('needs nothing after a restore of the whole cluster, even within a statement'
     },
     async (world, backup) => {
       const { attention } = await restoreBackup(world.backups, { backup });
-      expect(attention).toMatchObject([{ command: 'holdfast migrate --keyspace history' }]);
+      expect(attention).toMatchObject([
+        { command: 'holdfast migrate', problem: expect.stringContaining('recorded in history') as string },
+      ]);
       expect(await world.migrate()).toBe(1);
       expect(await world.client.query('SELECT DISTINCT n FROM a')).toEqual([{ n: 2 }]);
     },

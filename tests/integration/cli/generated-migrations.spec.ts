@@ -130,7 +130,8 @@ it('removes a field with a token for a prefix, which cannot list feeds', async (
   await holdfast(['query', "UPDATE users SET own = 1 WHERE _key = '249'"]);
   const own = mkdtempSync(join(folder, 'own-'));
   writeFileSync(join(own, '1.sql'), 'UPDATE users REMOVE own WHERE own IS NOT MISSING');
-  expect(await holdfast(['migrate', own, '--keyspace', 'own_records'], key)).toMatchObject({
+  writeFileSync(join(own, 'records-keyspace.txt'), 'own_records\n');
+  expect(await holdfast(['migrate', own], key)).toMatchObject({
     code: 0,
     out: '1.sql applied, 1 row changed\n',
   });

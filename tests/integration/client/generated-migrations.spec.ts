@@ -122,8 +122,8 @@ function findField(text: string, keyspace: string): string {
 
 async function evolve(seed: number): Promise<void> {
   random = new Prng(seed);
-  const [name, options] = [`app${++runs}`, { keyspace: `records${runs}` }];
-  const files: Record<string, string> = {};
+  const name = `app${++runs}`;
+  const files: Record<string, string> = { 'records-keyspace.txt': `records${runs}` };
   const open = (fields: Fields) => db.keyspace<Document>(name, model(toModel(fields)));
   const scan = () => Array.fromAsync(db.keyspace<Document>(name).scan());
   const declare = (fields: Fields): Declaration => {
@@ -155,16 +155,15 @@ async function evolve(seed: number): Promise<void> {
   };
 
   let current: Fields = { a: createField(0), order: createField(0), [pick(NAMES)]: createField(0) };
-  for (const file of (await compareDeclaration(db, declare(current), files, options)).files)
+  for (const file of (await compareDeclaration(db, declare(current), files)).files)
     files[file.name] = file.text;
-  await migrate(db, files, options);
+  await migrate(db, files);
   for (let row = 0; row <= ROWS; row++) await open(current).set(`row-${row}`, createDocument(current));
 
   for (let version = 0; version < VERSIONS; version++) {
     const renamed = new Map<string, string>();
     const next = mutate(mutate(current), renamed);
     const { questions, violations } = await compareDeclaration(db, declare(next), files, {
-      ...options,
       countViolations: true,
     });
     const rename = questions.flatMap(({ subject, candidates }) => {
@@ -177,7 +176,7 @@ async function evolve(seed: number): Promise<void> {
     const drop = questions
       .map(({ subject }) => subject)
       .filter((one) => !rename.some(({ subject }) => subject === one));
-    const compare = () => compareDeclaration(db, declare(next), files, { ...options, drop, rename });
+    const compare = () => compareDeclaration(db, declare(next), files, { drop, rename });
     // A renamed object can have lost fields, about which only the second comparison asks.
     drop.push(...(await compare()).questions.map(({ subject }) => subject));
     const generated = await compare();
@@ -198,8 +197,8 @@ async function evolve(seed: number): Promise<void> {
           : '';
       });
     }
-    const start = (): Promise<number> => migrate(db, files, options);
-    const finish = (): Promise<number> => migrate(db, files, { ...options, onRequest: true });
+    const start = (): Promise<number> => migrate(db, files);
+    const finish = (): Promise<number> => migrate(db, files, { onRequest: true });
     if (rename.length === 0) {
       await whileWriting(current, start());
       // No writer touches the first row, so the running version must read it as before.
@@ -213,7 +212,7 @@ async function evolve(seed: number): Promise<void> {
       await finish();
     }
 
-    expect(await compareDeclaration(db, declare(next), files, options)).toMatchObject({
+    expect(await compareDeclaration(db, declare(next), files)).toMatchObject({
       obstacles: [],
       differences: [],
       files: [],
@@ -245,24 +244,20 @@ function isWritable(fields: Fields, value: Document): boolean {
 
 /** An application with one keyspace, and its migration files. */
 function createApplication() {
-  const [name, options] = [`app${++runs}`, { keyspace: `records${runs}` }];
-  const files: Record<string, string> = {};
+  const name = `app${++runs}`;
+  const files: Record<string, string> = { 'records-keyspace.txt': `records${runs}` };
   return {
     name,
     rows: db.keyspace<Document>(name),
     /** @param statement takes the place of each gap */
     async generate(declared: Declaration[string], decisions: CompareDeclarationOptions = {}, statement = '') {
-      const generated = await compareDeclaration(db, { [name]: declared }, files, {
-        ...options,
-        ...decisions,
-      });
+      const generated = await compareDeclaration(db, { [name]: declared }, files, decisions);
       expect(generated.questions).toEqual([]);
       for (const file of generated.files)
         files[file.name] = file.text.replaceAll(/^-- holdfast:todo .*/gm, statement);
     },
-    migrate: (onRequest = false, to?: number) => migrate(db, files, { ...options, onRequest, to }),
+    migrate: (onRequest = false, to?: number) => migrate(db, files, { onRequest, to }),
     files,
-    options,
     read: () => Array.fromAsync(db.keyspace<Document>(name).scan(), ({ value }) => value),
   };
 }
@@ -411,7 +406,7 @@ it.for<[string, Compose]>([
   await app.migrate();
   await app.rows.set('1', { kind: 'mail', old: 1 });
   const model = compose({ p: z.int().default(1), q: z.int().default(2) });
-  const { questions } = await compareDeclaration(db, { [app.name]: { model } }, app.files, app.options);
+  const { questions } = await compareDeclaration(db, { [app.name]: { model } }, app.files);
   await app.generate({ model }, { drop: questions.map(({ subject }) => subject) });
   await app.migrate();
   await app.rows.set('2', { kind: 'mail', p: 1, q: 2 });

@@ -26,7 +26,10 @@ afterAll(() => db.close());
 async function fill(name: string, rows = ROWS): Promise<Readonly<Record<string, string>>> {
   for (const one of [name, `${name}_records`]) await db.keyspaces.create(one);
   await db.keyspace(name).setMany(Array.from({ length: rows }, (_, i) => [`k${i}`, { n: 0 }] as const));
-  return { '1_add.sql': `UPDATE ${name} SET n = n + 1 WHERE n IS NOT NULL` };
+  return {
+    'records-keyspace.txt': `${name}_records`,
+    '1_add.sql': `UPDATE ${name} SET n = n + 1 WHERE n IS NOT NULL`,
+  };
 }
 
 const countChanged = async (name: string): Promise<unknown> =>
@@ -54,24 +57,25 @@ it('applies files for a plain HTTP client, and lists their history', async () =>
 });
 
 it('runs each statement with the rights of the caller, and records it in its name', async () => {
-  const keyspace = 'mig_rights_records';
   const files = { ...(await fill('mig_rights', 2)), '2_index.sql': '\nCREATE INDEX n ON mig_rights (n)' };
   const [writer, admin] = await Promise.all(
     ['write', 'admin'].map((role) => createApiKey(cluster, { role, keyspace: 'mig_rights*' })),
   );
   await using asWriter = await connectToGateway(cluster.gatewayUrl, { token: writer.key });
-  await expect(migrate(asWriter, files)).rejects.toMatchObject({ code: 'HF_KEYSPACE_NOT_FOUND' });
-  await expect(migrate(asWriter, files, { keyspace })).rejects.toMatchObject({
+  await expect(migrate(asWriter, { ...files, 'records-keyspace.txt': 'migrations' })).rejects.toMatchObject({
+    code: 'HF_KEYSPACE_NOT_FOUND',
+  });
+  await expect(migrate(asWriter, files)).rejects.toMatchObject({
     code: 'HF_FORBIDDEN',
     detail: expect.stringMatching(/^2_index.sql:2: /) as string,
   });
   await expect(
-    migrate(asWriter, { ...files, '2_index.sql': 'DELETE FROM "default" WHERE TRUE' }, { keyspace }),
+    migrate(asWriter, { ...files, '2_index.sql': 'DELETE FROM "default" WHERE TRUE' }),
   ).rejects.toMatchObject({
     code: 'HF_KEYSPACE_NOT_FOUND',
   });
   await using asAdmin = await connectToGateway(cluster.gatewayUrl, { token: admin.key });
-  expect(await migrate(asAdmin, files, { keyspace })).toBe(1);
+  expect(await migrate(asAdmin, files)).toBe(1);
   const listActions = async ({ id }: typeof writer) =>
     (await findAudited(`actor=${id}`)).map((one) => `${one.action} ${one.resource}`);
   expect(await listActions(writer)).toContain('migration.apply 1');
@@ -83,10 +87,10 @@ it('lets concurrent callers share one run', async () => {
   const files = await fill('mig_shared');
   // Both wait for this lock, so that both have begun before either runs.
   const lock = await db.lock('migrate', { keyspace });
-  await expect(migrate(db, files, { keyspace, waitMs: 0 })).rejects.toMatchObject({ code: 'HF_LOCK_BUSY' });
+  await expect(migrate(db, files, { waitMs: 0 })).rejects.toMatchObject({ code: 'HF_LOCK_BUSY' });
   const events: MigrationEvent[] = [];
   const onEvent = (event: MigrationEvent): void => void (events.push(event) === 2 && void lock.release());
-  expect(await Promise.all([1, 2].map(() => migrate(db, files, { keyspace, onEvent })))).toEqual([1, 1]);
+  expect(await Promise.all([1, 2].map(() => migrate(db, files, { onEvent })))).toEqual([1, 1]);
   const applied = { migration: { file: '1_add.sql', changed: ROWS } };
   expect(events.filter(({ kind }) => kind === 'applied')).toMatchObject([applied, applied]);
   expect(events.find(({ kind }) => kind === 'progress')).toMatchObject({ migration: { state: 'partial' } });
@@ -99,19 +103,19 @@ it('ends a request when its caller leaves, or its key is revoked', FULL_SCALE_ON
   await using lock = await db.lock('migrate', { keyspace });
   const abort = new AbortController();
   await expect(
-    migrate(db, files, { keyspace, signal: abort.signal, onEvent: () => abort.abort() }),
+    migrate(db, files, { signal: abort.signal, onEvent: () => abort.abort() }),
   ).rejects.toMatchObject({
     code: 'HF_CANCELLED',
   });
   const { id, key } = await createApiKey(cluster, { role: 'write', keyspace: 'mig_ended*' });
   await using revoked = await connectToGateway(cluster.gatewayUrl, { token: key });
   const onEvent = (): void => void db.access.revokeKey(id);
-  await expect(migrate(revoked, files, { keyspace, onEvent })).rejects.toMatchObject({
+  await expect(migrate(revoked, files, { onEvent })).rejects.toMatchObject({
     code: 'HF_UNAUTHENTICATED',
   });
   await lock.release();
   // Neither of the ended requests has taken the lock, and applied the file.
-  expect(await migrate(db, files, { keyspace })).toBe(1);
+  expect(await migrate(db, files)).toBe(1);
   expect(await findAudited(`action=migration.apply&actor=${id}`)).toEqual([]);
 });
 
@@ -124,11 +128,12 @@ it('the command reads a directory, waits for a request, and resolves a doubt', a
     '2_fill.sql': "INSERT INTO mig_cli (_key, n) VALUES ('a', 1)",
     '3_clear.sql': '-- holdfast:on-request\nDELETE FROM mig_cli WHERE TRUE',
     'schemas/a.json': '{"required": ["n"]}',
+    'records-keyspace.txt': 'mig_cli_records\n',
     '.4.sql.swp': '',
   }))
     writeFileSync(join(folder, name), text);
   const holdfast = (line: string) =>
-    command([...line.split(' '), folder, '-k', 'mig_cli_records'], {
+    command([...line.split(' '), folder], {
       HOLDFAST_URL: cluster.gatewayUrl,
       HOLDFAST_TOKEN: cluster.rootKey,
     });

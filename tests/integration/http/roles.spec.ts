@@ -8,9 +8,9 @@ import { type LaunchedCluster, ROOT, sharedProcess } from '../../framework/launc
 /** The callers with their grants, in ascending order. */
 const GRANTS = {
   outsider: { role: 'write', keyspace: 'roles', prefix: 'other/' },
-  read: { role: 'read', keyspace: 'roles' },
-  write: { role: 'write', keyspace: 'roles' },
-  admin: { role: 'admin', keyspace: 'roles' },
+  read: { role: 'read', keyspace: 'roles*' },
+  write: { role: 'write', keyspace: 'roles*' },
+  admin: { role: 'admin', keyspace: 'roles*' },
   'writer of all': { role: 'write', keyspace: '*' },
   root: { role: 'admin', keyspace: '*' },
 };
@@ -18,7 +18,7 @@ type Caller = keyof typeof GRANTS;
 const CALLERS = Object.keys(GRANTS) as Caller[];
 
 const receipt = { receipt: 'r' };
-const files = [{ name: '1.sql', text: "DELETE FROM roles WHERE _key = 'y'" }];
+const files = [{ name: '1.sql', text: "DELETE FROM roles_data WHERE _key = 'y'" }];
 const steps = (op: string): object[] => [{ op, keyspace: 'roles', key: 'x' }];
 
 /** The requests by the least caller that may send them, with their bodies. `~` is the path of the keyspace, and `/admin` the admin app. */
@@ -113,7 +113,7 @@ const REQUESTS: Readonly<Record<Caller, Readonly<Record<string, object | null>>>
     'POST ~/feeds/x:restart': {},
     'DELETE ~/feeds/x': null,
     'POST /v1/query': { query: 'CREATE INDEX y ON roles (m)' },
-    'POST ~/migrations': { files: [...files, { name: '2.sql', text: 'CREATE INDEX z ON roles (z)' }] },
+    'POST ~/migrations': { files: [...files, { name: '2.sql', text: 'CREATE INDEX z ON roles_data (z)' }] },
     'PUT ~/indexes/x': { fields: ['n'] },
     'POST ~/indexes/x:verify': null,
     'POST ~/indexes/x:rebuild': null,
@@ -185,7 +185,8 @@ let cluster: LaunchedCluster;
 const tokens = new Map<Caller, string>();
 beforeAll(async () => {
   cluster = await sharedProcess();
-  await cluster.call(cluster.gatewayUrl, 'POST', '/v1/keyspaces', { name: 'roles' });
+  for (const name of ['roles', 'roles_data'])
+    await cluster.call(cluster.gatewayUrl, 'POST', '/v1/keyspaces', { name });
   await cluster.call(cluster.gatewayUrl, 'PUT', '/v1/keyspaces/roles/keys/x', {});
   for (const caller of CALLERS) tokens.set(caller, (await createApiKey(cluster, GRANTS[caller])).key);
 });

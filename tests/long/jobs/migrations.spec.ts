@@ -102,8 +102,11 @@ it.each(['SIGKILL', 'SIGTERM'] as const)(
       if (kinds.size === 0) child.signal(signal);
       kinds.add(kind);
     };
-    const files = { '1_add.sql': `UPDATE ${signal} SET n = n + 1 WHERE TRUE` };
-    expect(await migrate(client, files, { keyspace: `${signal}_records`, onEvent })).toBe(1);
+    const files = {
+      'records-keyspace.txt': `${signal}_records`,
+      '1_add.sql': `UPDATE ${signal} SET n = n + 1 WHERE TRUE`,
+    };
+    expect(await migrate(client, files, { onEvent })).toBe(1);
     expect([...kinds]).toContain('progress');
     expect(await countByN(signal)).toEqual([{ n: 1, c: ROWS }]);
   },
@@ -189,9 +192,10 @@ it('a token for a prefix changes its own rows in batches, and learns which row f
   await created.ended;
   const directory = join(cluster.directory, 'prefixed');
   mkdirSync(directory);
+  writeFileSync(join(directory, 'records-keyspace.txt'), 'p_records');
   const run = (file: string, text: string, ...flags: string[]) => {
     writeFileSync(join(directory, file), text);
-    return startCli(['migrate', directory, '--keyspace', 'p_records', ...flags], token).ended;
+    return startCli(['migrate', directory, ...flags], token).ended;
   };
   const both = 'UPDATE p SET n = n + 1 WHERE TRUE; INSERT INTO p_copy (_key, n) SELECT UPPER(_key), n FROM p';
   expect((await run('1.sql', both)).out).toContain('applied, 4444 rows changed');
@@ -227,13 +231,13 @@ it('holdfast migrate check imports any TypeScript, ends, and notices rows that v
     declaration,
     "import { Kind } from './kinds.js';\nexport const keyspaces = { d: { schema: { type: Kind.text } } };",
   );
-  const options = [directory, '--keyspace', 'd_records'];
-  const check = () => startCli(['migrate', 'check', ...options, '--declaration', declaration]).ended;
+  writeFileSync(join(directory, 'records-keyspace.txt'), 'd_records');
+  const check = () => startCli(['migrate', 'check', directory, '--declaration', declaration]).ended;
   writeFileSync(
     join(directory, '1.sql'),
     `CREATE KEYSPACE d; INSERT INTO d (_key, n) VALUES ('a', 1); ALTER KEYSPACE d SET SCHEMA '{"type":"string"}' NOT VALID`,
   );
-  await startCli(['migrate', ...options]).ended;
+  await startCli(['migrate', directory]).ended;
   await startCli(['schema', 'validate', 'd']).ended;
   expect(await check()).toMatchObject({
     code: 1,

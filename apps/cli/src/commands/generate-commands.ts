@@ -15,7 +15,6 @@ const COMPARISON_MS = 60_000;
 
 interface CheckOptions extends ConnectionOptions {
   readonly declaration: string;
-  readonly keyspace: string;
 }
 
 interface NewOptions extends CheckOptions {
@@ -94,7 +93,6 @@ async function compare(
   const source = existsSync(directory) ? directory : {};
   return await compareDeclaration(client, declaration, source, {
     ...request,
-    keyspace: options.keyspace,
     deadlineMs: COMPARISON_MS,
   });
 }

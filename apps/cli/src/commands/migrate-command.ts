@@ -1,5 +1,4 @@
 import { HoldfastError, type MigrationEvent, type MigrationState } from '@holdfast/client';
-import { MIGRATIONS_KEYSPACE } from '@holdfast/migrate';
 import { listMigrations, migrate, readMigrationFiles, resolveMigrations } from '@holdfast/migrate/node';
 import type { Command } from 'commander';
 import { columns } from '../columns.ts';
@@ -13,11 +12,7 @@ import { addGenerateCommands } from './generate-commands.ts';
 const PROGRESS_MS = 5000;
 const parseNumber = wholeNumber(0, Number.MAX_SAFE_INTEGER);
 
-interface DirectoryOptions extends ConnectionOptions {
-  readonly keyspace: string;
-}
-
-interface ApplyOptions extends DirectoryOptions {
+interface ApplyOptions extends ConnectionOptions {
   readonly to?: number;
   readonly wait?: number;
   readonly dryRun?: boolean;
@@ -29,7 +24,7 @@ interface ApplyOptions extends DirectoryOptions {
 type Ranges = readonly (readonly [first: number, last: number])[];
 
 interface ResolveOptions
-  extends DirectoryOptions, Partial<Record<'applied' | 'pending' | 'partial', Ranges>> {}
+  extends ConnectionOptions, Partial<Record<'applied' | 'pending' | 'partial', Ranges>> {}
 
 /** `migrate`: sends the numbered SQL files of a directory to a gateway, and follows their run. */
 export function addMigrateCommand(program: Command, output: Output): void {
@@ -61,21 +56,23 @@ export function addMigrateCommand(program: Command, output: Output): void {
 }
 
 function directoryOptions(command: Command): Command {
-  return connectionOptions(command)
-    .argument('[directory]', 'with files such as 0001_create_users.sql', 'migrations')
-    .option('-k, --keyspace <name>', 'keyspace of the records and the lock', MIGRATIONS_KEYSPACE);
+  return connectionOptions(command).argument(
+    '[directory]',
+    'with files such as 0001_create_users.sql',
+    'migrations',
+  );
 }
 
 type Texts = Readonly<Record<string, string>>;
 
 async function apply(files: Texts, options: ApplyOptions, output: Output): Promise<void> {
-  const { keyspace, to, onRequest, acceptEdit, wait: waitMs, json = false } = options;
+  const { to, onRequest, acceptEdit, wait: waitMs, json = false } = options;
   await using client = await openClient(options);
-  const readStates = () => listMigrations(client, files, { keyspace, acceptEdit });
+  const readStates = () => listMigrations(client, files, { acceptEdit });
   if (options.dryRun === true) return printStates(await readStates(), json, output);
   using printer = new EventPrinter(output, json);
   const onEvent = (event: MigrationEvent): void => printer.print(event);
-  const applied = await migrate(client, files, { keyspace, to, onRequest, acceptEdit, waitMs, onEvent });
+  const applied = await migrate(client, files, { to, onRequest, acceptEdit, waitMs, onEvent });
   if (json) return;
   if (applied === 0) output.line('nothing to apply');
   if (onRequest === true) return;
@@ -84,15 +81,13 @@ async function apply(files: Texts, options: ApplyOptions, output: Output): Promi
 }
 
 async function resolve(files: Texts, options: ResolveOptions, output: Output): Promise<void> {
-  const { keyspace, json = false } = options;
+  const { json = false } = options;
   await using client = await openClient(options);
-  const versions = (await listMigrations(client, files, { keyspace, acceptEdit: true })).map(
-    ({ version }) => version,
-  );
+  const versions = (await listMigrations(client, files, { acceptEdit: true })).map(({ version }) => version);
   const [applied, pending, partial] = [options.applied, options.pending, options.partial].map((ranges = []) =>
     ranges.flatMap(([first, last]) => [first, ...versions.filter((one) => first < one && one < last), last]),
   );
-  printStates(await resolveMigrations(client, files, { keyspace, applied, pending, partial }), json, output);
+  printStates(await resolveMigrations(client, files, { applied, pending, partial }), json, output);
 }
 
 /** @throws UsageError */

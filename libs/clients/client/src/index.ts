@@ -28,6 +28,7 @@ export type {
   MigrationState,
   Resolution,
 } from './api/migrations.ts';
+export { findRecordsKeyspace, RECORDS_FILE } from './api/migrations.ts';
 export { Atomic, type AtomicResult, type Check } from './api/atomic.ts';
 export { BatchError, BatchWriteError } from './api/batch-error.ts';
 export type { BulkInput } from './api/bulk-reader.ts';

@@ -8,6 +8,5 @@ export { listMigrations, migrate } from './migrate.ts';
 export type { MigrateOptions } from './migrate-options.ts';
 export type { MigrationClient } from './migration-client.ts';
 export { type Migration, readMigrations, readMigrationsInSteps } from './migration-files.ts';
-export { MIGRATIONS_KEYSPACE } from './migration-lock.ts';
 export { readRecords } from './records.ts';
 export { resolveMigrations } from './resolve.ts';

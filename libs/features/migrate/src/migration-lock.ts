@@ -1,15 +1,15 @@
 import type { Lock } from '@holdfast/client';
 import { HoldfastError } from '@holdfast/wire';
 import type { MigrationClient } from './migration-client.ts';
-import { type History, prepareKeyspace } from './records.ts';
-
-/** The default keyspace of the records and of the lock. */
-export const MIGRATIONS_KEYSPACE = 'migrations';
+import type { History } from './records.ts';
 
 /** Creates the keyspace of the records if needed. The lock outlasts a crash by 10 seconds. @returns undefined if another run has it */
-export async function tryLock(client: MigrationClient, history: History): Promise<Lock | undefined> {
-  if (history.isNew) await prepareKeyspace(client, history);
-  return client.tryLock('migrate', { keyspace: history.keyspace });
+export async function tryLock(
+  client: MigrationClient,
+  { keyspace, keyspaces }: History,
+): Promise<Lock | undefined> {
+  if (!keyspaces.some(({ name }) => name === keyspace)) await client.keyspaces.create(keyspace);
+  return client.tryLock('migrate', { keyspace });
 }
 
 /** The error of a caller that cannot wait any longer. */

@@ -103,10 +103,7 @@ export class MigrationRun {
     const keyspaces = await this.#client.keyspaces.list();
     const restored = findRestored(this.#known, keyspaces);
     if ([...restored].some((name) => !history.restored.has(name)))
-      refuseDoubts(
-        listEntries(this.#migrations, { ...history, restored }).map(({ state }) => state),
-        history.keyspace,
-      );
+      refuseDoubts(listEntries(this.#migrations, { ...history, restored }).map(({ state }) => state));
     const kept = forgotten === undefined ? this.#known : { ...this.#known, [forgotten]: undefined };
     const known = remember(kept, [history.keyspace, ...names], keyspaces);
     if (JSON.stringify(known) === JSON.stringify(this.#known)) return;

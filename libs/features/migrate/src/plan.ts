@@ -1,8 +1,7 @@
-import type { ApplyMigrationsOptions, MigrationState } from '@holdfast/client';
+import { type ApplyMigrationsOptions, type MigrationState, RECORDS_FILE } from '@holdfast/client';
 import { badRequest, HoldfastError } from '@holdfast/wire';
 import { checkFiles, listUsedKeyspaces, type MigrationRecord } from './history.ts';
 import type { Migration } from './migration-files.ts';
-import { MIGRATIONS_KEYSPACE } from './migration-lock.ts';
 import { formatList } from './name-list.ts';
 import type { History } from './records.ts';
 
@@ -93,7 +92,7 @@ export function planRun(
   if (to !== undefined && !migrations.some(({ version }) => version === to))
     throw badRequest(`there is no migration ${to}`);
   const states = listStates(migrations, history, acceptEdit);
-  refuseDoubts(states, history.keyspace);
+  refuseDoubts(states);
   if (history.isNew) refuseExistingKeyspaces(migrations, history);
   const applied = new Set(states.filter(({ state }) => state === 'applied').map(({ version }) => version));
   const due = migrations.filter(({ version }) => !applied.has(version) && version <= (to ?? version));
@@ -114,14 +113,14 @@ export function planRun(
   return due;
 }
 
-/** Without records, only the keyspaces that the files create show that these have run, as after a mistake in the name of the records. */
+/** Without records, only the keyspaces that the files create show that these have run, as after a deletion of the records. */
 function refuseExistingKeyspaces(migrations: readonly Migration[], { keyspace, keyspaces }: History): void {
   const existing = new Set(keyspaces.flatMap(({ name, state }) => (state === 'active' ? name : [])));
   for (const { file, steps } of migrations)
     for (const { action, line } of steps)
       if (action.kind === 'createKeyspace' && !action.isConditional && existing.has(action.keyspace))
         throw conflictError(
-          `${file}:${line}: ${action.keyspace} exists already, but ${keyspace} has no records of migrations. If these files have run, name the keyspace of their records with --keyspace, or mark them with "migrate resolve --applied <numbers>". Otherwise write IF NOT EXISTS`,
+          `${file}:${line}: ${action.keyspace} exists already, but ${keyspace} has no records of migrations. If these files have run, name the keyspace of their records in ${RECORDS_FILE}, or mark them with "migrate resolve --applied <numbers>". Otherwise write IF NOT EXISTS`,
         );
 }
 
@@ -131,19 +130,18 @@ export function refuseUseOfRecords(migrations: readonly Migration[], keyspace: s
     const step = steps.find(({ action }) => listUsedKeyspaces(action).includes(keyspace));
     if (step !== undefined)
       throw badRequest(
-        `${file}:${step.line}: ${keyspace} is the keyspace of the records, so no migration can use it. Choose one without data for --keyspace`,
+        `${file}:${step.line}: ${keyspace} is the keyspace of the records, so no migration can use it. Name one without data in ${RECORDS_FILE}`,
       );
   }
 }
 
 /** @throws HoldfastError `HF_CONFLICT` with those of these migrations that are in doubt */
-export function refuseDoubts(states: readonly MigrationState[], keyspace: string): void {
+export function refuseDoubts(states: readonly MigrationState[]): void {
   const doubts = states.filter(({ state }) => state === 'in_doubt');
   if (doubts.length === 0) return;
   const keyspaces = [...new Set(doubts.flatMap(({ restored = [] }) => restored))];
-  const option = keyspace === MIGRATIONS_KEYSPACE ? '' : ` --keyspace ${keyspace}`;
   throw conflictError(
-    `after a restore or a new creation of ${formatList(keyspaces)}, these migrations are in doubt: ${formatList(doubts.map(({ file }) => file))}. Look at the data, and mark each of them with "migrate resolve${option} --applied <numbers> --pending <numbers>"`,
+    `after a restore or a new creation of ${formatList(keyspaces)}, these migrations are in doubt: ${formatList(doubts.map(({ file }) => file))}. Look at the data, and mark each of them with "migrate resolve --applied <numbers> --pending <numbers>"`,
   );
 }
 

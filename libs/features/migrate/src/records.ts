@@ -9,10 +9,6 @@ import { findRestored, type KnownKeyspaces } from './restores.ts';
 /** The keys of the records begin with it, so that one short scan tells whether a keyspace has any. */
 export const RECORD_PREFIX = 'migration/';
 const RECORDS = { start: utf8(RECORD_PREFIX), end: utf8('migration0') };
-const OTHER_ROWS = [
-  { start: new Uint8Array(), end: RECORDS.start },
-  { start: RECORDS.end, end: new Uint8Array() },
-];
 const KNOWN_KEY = `${RECORD_PREFIX}keyspaces`;
 
 /** The records of one application's migrations, compared with the keyspaces of the cluster. */
@@ -77,23 +73,6 @@ export async function readRecords(
     },
   ).catch(orMissing(keyspace));
   return rows;
-}
-
-/**
- * Creates the keyspace for the first records, or checks an existing one. Beside data, a statement of the application could change them.
- *
- * @throws HoldfastError `HF_BAD_REQUEST` if it has other rows
- */
-export async function prepareKeyspace(
-  client: MigrationClient,
-  { keyspace, keyspaces }: History,
-): Promise<void> {
-  if (!keyspaces.some(({ name }) => name === keyspace)) return void (await client.keyspaces.create(keyspace));
-  const refuse = (): never => {
-    throw unsuitableError(keyspace, 'has other rows');
-  };
-  for (const interval of OTHER_ROWS)
-    await readInterval({ ...interval, limit: 1 }, (page) => client.execute({ ...page, keyspace }), refuse);
 }
 
 function parseRow(value: Uint8Array): object | undefined {

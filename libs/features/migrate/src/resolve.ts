@@ -74,16 +74,6 @@ function planResolution(entries: readonly Entry[], resolution: Resolution, now: 
   const lastApplied = entries.findLastIndex(({ state }) => marks.get(state.version) === 'applied');
   return entries.flatMap(({ migration, record, state: { version, file } }, i): MigrationRecord[] => {
     const pending = { version, file, statements: [] };
-    // A marked file may have been corrected or renamed, but not both.
-    if (
-      marks.has(version) &&
-      record !== undefined &&
-      record.file !== file &&
-      migration?.steps.at(0)?.digest !== record.statements[0].digest
-    )
-      throw badRequest(
-        `${file} seems to be another migration than ${record.file}, which has that number in the records: check --keyspace, or give the file that name`,
-      );
     switch (marks.get(version)) {
       case 'applied': {
         if (record?.applied_at !== undefined) return [];

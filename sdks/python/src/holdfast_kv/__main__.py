@@ -89,7 +89,6 @@ def _add_command(subcommands: Any, name: str, summary: str) -> argparse.Argument
         name, help=summary, description=summary, allow_abbrev=False
     )
     parser.add_argument("directory", nargs="?", default="migrations", help="default: migrations")
-    parser.add_argument("-k", "--keyspace", default="migrations", help="keyspace of the records and the lock")
     _add_connection(parser)
     return parser
 
@@ -114,7 +113,7 @@ def _read_token(args: argparse.Namespace) -> str | None:
 
 
 def _apply(db: Client, args: argparse.Namespace) -> None:
-    common = {"keyspace": args.keyspace, "accept_edit": args.accept_edit}
+    common = {"accept_edit": args.accept_edit}
     if args.dry_run:
         return _print_states(db.migrations.status(args.directory, **common), args.json)
     printer = _EventPrinter(args.json)
@@ -132,7 +131,7 @@ def _apply(db: Client, args: argparse.Namespace) -> None:
 
 
 def _resolve(db: Client, args: argparse.Namespace) -> None:
-    states = db.migrations.status(args.directory, keyspace=args.keyspace, accept_edit=True)
+    states = db.migrations.status(args.directory, accept_edit=True)
 
     def expand(ranges: list[tuple[int, int]]) -> list[int]:
         inner = [one.version for one in states for first, last in ranges if first < one.version < last]
@@ -140,7 +139,6 @@ def _resolve(db: Client, args: argparse.Namespace) -> None:
 
     states = db.migrations.resolve(
         args.directory,
-        keyspace=args.keyspace,
         applied=expand(args.applied),
         pending=expand(args.pending),
         partial=expand(args.partial),

@@ -74,9 +74,7 @@ def _compare(db: Client, args: argparse.Namespace, **options: Any) -> Comparison
     except (ImportError, AttributeError) as error:
         raise bad_request(f"`keyspaces` cannot be imported from {args.declaration}: {error}") from error
     source = args.directory if Path(args.directory).exists() else {}
-    return db.migrations.compare(
-        declaration, source, keyspace=args.keyspace, deadline_ms=_COMPARISON_MS, **options
-    )
+    return db.migrations.compare(declaration, source, deadline_ms=_COMPARISON_MS, **options)
 
 
 def _print(args: argparse.Namespace, result: Comparison, lines: list[str]) -> None:

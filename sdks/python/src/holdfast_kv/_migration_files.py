@@ -9,13 +9,15 @@ from ._errors import bad_request
 
 MigrationSource: TypeAlias = str | os.PathLike[str] | Mapping[str, str]
 """The path of a directory, or the texts of its files by their names."""
+DEFAULT_KEYSPACE = "migrations"
+_RECORDS_FILE = "records-keyspace.txt"
 
 
 def read_files(source: MigrationSource) -> list[dict[str, str]]:
     """The `.sql` and `.json` files of a directory, and the `.json` files of its subdirectories.
 
-    Other entries are listed without their text, so that a script which looks like a migration is refused.
-    Hidden entries are left out.
+    It also reads `records-keyspace.txt`. Other entries are listed without their text, so that a script
+    which looks like a migration is refused. Hidden entries are left out.
     """
     try:
         texts = source.items() if isinstance(source, Mapping) else _read_directory(Path(source))
@@ -24,10 +26,15 @@ def read_files(source: MigrationSource) -> list[dict[str, str]]:
         raise bad_request(f"the migrations cannot be read: {error}") from error
 
 
+def find_records_keyspace(files: list[dict[str, str]]) -> str:
+    """It is no option, because a caller that forgot one would find no records, and apply all files again."""
+    return next((file["text"].strip() for file in files if file["name"] == _RECORDS_FILE), DEFAULT_KEYSPACE)
+
+
 def _read_directory(directory: Path) -> Iterator[tuple[str, str]]:
     for path in _list_visible(directory):
-        is_directory = path.is_dir()
-        yield path.name, _read_text(path) if path.suffix in (".sql", ".json") and not is_directory else ""
+        is_directory, is_read = path.is_dir(), path.suffix in (".sql", ".json") or path.name == _RECORDS_FILE
+        yield path.name, _read_text(path) if is_read and not is_directory else ""
         for inner in _list_visible(path) if is_directory else ():
             if inner.suffix == ".json":
                 yield f"{path.name}/{inner.name}", _read_text(inner)

@@ -11,6 +11,10 @@ import type { CoordinationRoute, CoordinationRoutes } from '../http/coordination
 import type { MigrationStreams } from '../http/migration-streams.ts';
 import { keyspacePath } from '../http/rest-request.ts';
 
+/** The file of a directory of migrations that names the keyspace of their records. @internal */
+export const RECORDS_FILE = 'records-keyspace.txt';
+const DEFAULT_KEYSPACE = 'migrations';
+
 /** An entry of a directory of migrations. */
 export type MigrationFile = ApplyMigrationsBody['files'][number];
 
@@ -23,12 +27,7 @@ export type MigrationEvent =
   | { readonly kind: 'waiting' }
   | { readonly kind: 'progress' | 'applied'; readonly migration: MigrationState };
 
-export interface MigrationsOption {
-  /** The keyspace of the records and the lock. It is created if needed. Default `migrations`. */
-  readonly keyspace?: string | undefined;
-}
-
-export interface ApplyMigrationsOptions extends MigrationsOption, Omit<ApplyMigrationsBody, 'files'> {
+export interface ApplyMigrationsOptions extends Omit<ApplyMigrationsBody, 'files'> {
   /** Stops the run after its current batch, with `HF_CANCELLED`. */
   readonly signal?: AbortSignalLike | undefined;
   readonly onEvent?: ((event: MigrationEvent) => void) | undefined;
@@ -38,13 +37,15 @@ export interface ApplyMigrationsOptions extends MigrationsOption, Omit<ApplyMigr
 export interface Resolution extends Omit<ResolveMigrationsBody, 'files'> {}
 
 /** The declared keyspaces of an application, and what its developer has decided about drops and renames. */
-export interface ComparisonOptions
-  extends MigrationsOption, Omit<CompareDeclarationBody, 'files'>, CallOptions {}
+export interface ComparisonOptions extends Omit<CompareDeclarationBody, 'files'>, CallOptions {}
 
 /** How a declaration, the migrations and the cluster differ, and the next migration files. */
 export interface Comparison extends ComparisonShape {}
 
-/** Numbered SQL files, which a gateway applies. `@holdfast/client/migrate` reads them from a directory, and calls these methods. */
+/**
+ * Numbered SQL files, which a gateway applies. `@holdfast/client/migrate` reads them from a directory, and calls these methods. Their
+ * records are in the keyspace that the file `records-keyspace.txt` names, or else in `migrations`.
+ */
 export class Migrations {
   readonly #routes: CoordinationRoutes;
   readonly #streams: MigrationStreams;
@@ -65,28 +66,29 @@ export class Migrations {
    */
   async apply(
     files: readonly MigrationFile[],
-    { keyspace, signal, onEvent, ...members }: ApplyMigrationsOptions = {},
+    { signal, onEvent, ...members }: ApplyMigrationsOptions = {},
   ): Promise<number> {
-    return this.#streams.follow(toPath(keyspace), { files, ...members }, { signal, onEvent });
+    return this.#streams.follow(
+      toPath(findRecordsKeyspace(files)),
+      { files, ...members },
+      { signal, onEvent },
+    );
   }
 
-  /** The migrations that have begun, in the order of their numbers. */
-  async list({ keyspace, ...options }: MigrationsOption & CallOptions = {}): Promise<
-    readonly MigrationState[]
-  > {
+  /** The migrations that have begun, in the order of their numbers. `keyspace` is that of their records, by default `migrations`. */
+  async list({
+    keyspace = DEFAULT_KEYSPACE,
+    ...options
+  }: { readonly keyspace?: string | undefined } & CallOptions = {}): Promise<readonly MigrationState[]> {
     return this.#ask({ method: 'GET', path: toPath(keyspace) }, options);
   }
 
   /** As {@link list}, with the files that are pending. @throws HoldfastError `HF_BAD_REQUEST` if the files contradict the records */
   async status(
     files: readonly MigrationFile[],
-    {
-      keyspace,
-      acceptEdit,
-      ...options
-    }: MigrationsOption & Omit<GetMigrationStatusBody, 'files'> & CallOptions = {},
+    { acceptEdit, ...options }: Omit<GetMigrationStatusBody, 'files'> & CallOptions = {},
   ): Promise<readonly MigrationState[]> {
-    const path = `${toPath(keyspace)}/status`;
+    const path = `${toPath(findRecordsKeyspace(files))}/status`;
     return this.#ask({ path, members: { files, acceptEdit }, repetition: 'safe' }, options);
   }
 
@@ -97,9 +99,9 @@ export class Migrations {
    */
   async resolve(
     files: readonly MigrationFile[],
-    { keyspace, deadlineMs, signal, ...marks }: MigrationsOption & Resolution & CallOptions,
+    { deadlineMs, signal, ...marks }: Resolution & CallOptions,
   ): Promise<readonly MigrationState[]> {
-    const path = `${toPath(keyspace)}/resolution`;
+    const path = `${toPath(findRecordsKeyspace(files))}/resolution`;
     return this.#ask({ path, members: { files, ...marks } }, { deadlineMs, signal });
   }
 
@@ -111,9 +113,9 @@ export class Migrations {
    */
   async compare(
     files: readonly MigrationFile[],
-    { keyspace, deadlineMs, signal, ...members }: ComparisonOptions,
+    { deadlineMs, signal, ...members }: ComparisonOptions,
   ): Promise<Comparison> {
-    const path = `${toPath(keyspace)}/comparison`;
+    const path = `${toPath(findRecordsKeyspace(files))}/comparison`;
     return this.#routes.ask(
       { path, members: { files, ...members }, repetition: 'safe' },
       { deadlineMs, signal },
@@ -126,6 +128,16 @@ export class Migrations {
   }
 }
 
-function toPath(keyspace = 'migrations'): string {
+/**
+ * The keyspace of the records and the lock of a directory. It is no option, because a caller that forgot one would find no records,
+ * and apply all files again.
+ *
+ * @internal
+ */
+export function findRecordsKeyspace(files: readonly MigrationFile[]): string {
+  return files.find(({ name }) => name === RECORDS_FILE)?.text.trim() ?? DEFAULT_KEYSPACE;
+}
+
+function toPath(keyspace: string): string {
   return `${keyspacePath(keyspace)}/migrations`;
 }

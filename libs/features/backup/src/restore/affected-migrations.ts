@@ -1,10 +1,10 @@
 import type { AbortSignalLike, MigrationState } from '@holdfast/client';
-import { listMigrations, MIGRATIONS_KEYSPACE, readRecords } from '@holdfast/migrate';
+import { listMigrations, readRecords } from '@holdfast/migrate';
 import { HoldfastError } from '@holdfast/wire';
 import { each } from '../ahead.ts';
 import { retrying } from '../cluster/retry.ts';
 import type { BackupWorld } from '../task.ts';
-import { type Attention, formatCommand } from './attention.ts';
+import type { Attention } from './attention.ts';
 
 const KEYSPACES_AT_ONCE = 32;
 
@@ -50,9 +50,7 @@ function toAttention(
     {
       kind: 'migration',
       problem: `Migrations that are recorded in ${keyspace} ${problem} Use the directory and the token of their application.`,
-      command: formatCommand(command, [], {
-        keyspace: keyspace === MIGRATIONS_KEYSPACE ? undefined : keyspace,
-      }),
+      command,
     },
   ];
   const [inDoubt, partial] = [list('in_doubt'), list('partial')];

@@ -99,7 +99,7 @@ export function listConditionPaths(keyspace: string, text: string | undefined): 
 }
 
 /** The path in the document of a field of an index. @throws PathError, DefinitionError */
-export function toIndexedPath(field: string): FieldPath {
+function toIndexedPath(field: string): FieldPath {
   const { path, steps = [] } = parseIndexField(field);
   return [...(path[0] === '_value' ? path.slice(1) : path), ...steps];
 }

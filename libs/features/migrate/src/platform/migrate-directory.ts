@@ -15,12 +15,12 @@ import type {
   MigrationState,
   Resolution,
 } from '@holdfast/client';
+import { findRecordsKeyspace, RECORDS_FILE } from '@holdfast/client';
 import { Prng } from '@holdfast/io';
 import { SystemClock } from '@holdfast/io-node';
 import { badRequest } from '@holdfast/wire';
 import { listMigrations as listHere, migrate as migrateHere } from '../migrate.ts';
 import { readMigrations } from '../migration-files.ts';
-import { MIGRATIONS_KEYSPACE } from '../migration-lock.ts';
 import { resolveMigrations as resolveHere } from '../resolve.ts';
 import { type Declaration, type DeclaredKeyspace, toSentKeyspaces } from './declaration.ts';
 import { type DeclaredModel, toJsonSchema } from './model-schema.ts';
@@ -56,22 +56,22 @@ export async function migrate(
   source: MigrationSource,
   options: MigrateOptions = {},
 ): Promise<number> {
-  checkOptions(options, ['keyspace', 'to', 'onRequest', 'acceptEdit', 'waitMs', 'signal', 'onEvent']);
+  checkOptions(options, ['to', 'onRequest', 'acceptEdit', 'waitMs', 'signal', 'onEvent']);
   const files = readMigrationFiles(source);
   if (isGatewayClient(client)) return client.migrations.apply(files, options);
-  return migrateHere(client, readMigrations(files), inProcess(options));
+  return migrateHere(client, readMigrations(files), inProcess(files, options));
 }
 
 /** The state of each migration, by their numbers. It changes nothing. @throws HoldfastError, also if an applied file has changed */
 export async function listMigrations(
   client: Client,
   source: MigrationSource,
-  options: Pick<MigrateOptions, 'keyspace' | 'acceptEdit'> = {},
+  options: Pick<MigrateOptions, 'acceptEdit'> = {},
 ): Promise<readonly MigrationState[]> {
-  checkOptions(options, ['keyspace', 'acceptEdit']);
+  checkOptions(options, ['acceptEdit']);
   const files = readMigrationFiles(source);
   if (isGatewayClient(client)) return client.migrations.status(files, options);
-  return listHere(client, readMigrations(files), inProcess(options));
+  return listHere(client, readMigrations(files), inProcess(files, options));
 }
 
 /**
@@ -83,12 +83,12 @@ export async function listMigrations(
 export async function resolveMigrations(
   client: Client,
   source: MigrationSource,
-  options: Resolution & Pick<MigrateOptions, 'keyspace'>,
+  options: Resolution,
 ): Promise<readonly MigrationState[]> {
-  checkOptions(options, ['keyspace', 'applied', 'pending', 'partial']);
+  checkOptions(options, ['applied', 'pending', 'partial']);
   const files = readMigrationFiles(source);
   if (isGatewayClient(client)) return client.migrations.resolve(files, options);
-  return resolveHere(client, readMigrations(files), inProcess(options));
+  return resolveHere(client, readMigrations(files), inProcess(files, options));
 }
 
 /** The options of {@link compareDeclaration}, which correspond to those of `holdfast migrate new`. */
@@ -112,8 +112,9 @@ export async function compareDeclaration(
 }
 
 /**
- * The files that a gateway needs: the `.sql` and `.json` files of a directory, and the `.json` files of its subdirectories. Other
- * entries are listed without their text, so that a script which looks like a migration is refused. Hidden entries are left out.
+ * The files that a gateway needs: the `.sql` and `.json` files of a directory, its `records-keyspace.txt`, and the `.json` files of its
+ * subdirectories. Other entries are listed without their text, so that a script which looks like a migration is refused.
+ * Hidden entries are left out.
  *
  * @throws HoldfastError `HF_BAD_REQUEST` if a file cannot be read, or is not UTF-8
  */
@@ -128,7 +129,7 @@ export function readMigrationFiles(source: MigrationSource): readonly MigrationF
   try {
     return list('.').flatMap((name) => {
       if (!statSync(join(place, name)).isDirectory())
-        return /\.(?:sql|json)$/.test(name) ? read(name) : { name, text: '' };
+        return /\.(?:sql|json)$/.test(name) || name === RECORDS_FILE ? read(name) : { name, text: '' };
       const schemas = list(name).filter((inner) => inner.endsWith('.json'));
       return [{ name, text: '' }, ...schemas.map((inner) => read(`${name}/${inner}`))];
     });
@@ -157,11 +158,11 @@ function checkOptions<T extends object>(options: T, known: readonly (keyof T & s
     throw badRequest(`${unknown} is not an option; the options are ${known.join(', ')}`);
 }
 
-function inProcess<T extends Pick<MigrateOptions, 'keyspace'>>(options: T) {
+function inProcess<T extends object>(files: readonly MigrationFile[], options: T) {
   const clock = new SystemClock();
   return {
     ...options,
-    keyspace: options.keyspace ?? MIGRATIONS_KEYSPACE,
+    keyspace: findRecordsKeyspace(files),
     sleep: (delayMs: number) => sleep(delayMs),
     wallMs: () => clock.wallMs(),
     random: new Prng(randomInt(2 ** 32)),

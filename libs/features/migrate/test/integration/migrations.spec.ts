@@ -133,50 +133,25 @@ describe('another keyspace of records', () => {
     });
   });
 
-  it('is refused if it has data, or is leaderless', async () => {
+  it('is refused if it is leaderless', async () => {
     const world = new World();
-    const { client } = world;
     await world.run(async () => {
-      await client.keyspace('default').set('a', 1);
-      await client.keyspaces.create('loose', { replication: { mode: 'leaderless', factor: 1 } });
-      for (const keyspace of ['default', 'loose'])
-        await expect(world.migrate(FILES, { keyspace })).rejects.toThrow(
-          `${keyspace} cannot have the records`,
-        );
-      expect(await client.keyspace('default').count()).toBe(1);
+      await world.client.keyspaces.create('loose', { replication: { mode: 'leaderless', factor: 1 } });
+      await expect(world.migrate(FILES, { keyspace: 'loose' })).rejects.toThrow(
+        'loose cannot have the records',
+      );
     });
   });
 
-  it.each<[Resolution, Files, string]>([
-    [
-      { pending: [1, 2] },
-      { '1_b.sql': 'CREATE KEYSPACE b', '2_b.sql': 'DROP KEYSPACE t' },
-      'another migration',
-    ],
-    [{ applied: [1], pending: [2] }, { ...FILES, '1_create.sql': 'DROP KEYSPACE t' }, 'has changed'],
-  ])(
-    'keeps its records if the files of another application are marked: %j',
-    async (marks, others, reason) => {
-      const world = new World();
-      await world.run(async () => {
-        await world.migrate(FILES);
-        await world.client.keyspaces.delete('t');
-        await world.client.keyspaces.create('t');
-        await expect(world.resolve(others, marks)).rejects.toThrow(reason);
-        expect(await world.states(FILES)).toEqual(['in_doubt', 'in_doubt']);
-      });
-    },
-  );
-
-  it('is named in the command that ends a doubt', async () => {
+  it('keeps its records if the files of another application are marked', async () => {
     const world = new World();
     await world.run(async () => {
-      await world.migrate(FILES, { keyspace: 'own' });
+      await world.migrate(FILES);
       await world.client.keyspaces.delete('t');
       await world.client.keyspaces.create('t');
-      await expect(world.migrate(FILES, { keyspace: 'own' })).rejects.toThrow(
-        'resolve --keyspace own --applied',
-      );
+      const others = { ...FILES, '1_create.sql': 'DROP KEYSPACE t' };
+      await expect(world.resolve(others, { applied: [1], pending: [2] })).rejects.toThrow('has changed');
+      expect(await world.states(FILES)).toEqual(['in_doubt', 'in_doubt']);
     });
   });
 });

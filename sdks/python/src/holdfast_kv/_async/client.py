@@ -117,7 +117,6 @@ class AsyncClient:
         self,
         source: MigrationSource = "migrations",
         *,
-        keyspace: str = "migrations",
         to: int | None = None,
         on_request: bool = False,
         accept_edit: bool = False,
@@ -135,7 +134,7 @@ class AsyncClient:
 
         Args:
             source: A directory with files such as `0001_create_users.sql`, or their texts by their names.
-            keyspace: That of the records and the lock. It is created if needed.
+                The records are in the keyspace that its `records-keyspace.txt` names, or in `migrations`.
             to: Apply no file with a higher number.
             on_request: Also apply the files that have the comment `-- holdfast:on-request`.
             accept_edit: Continue a statement that was edited after it had changed some of its rows.
@@ -145,7 +144,7 @@ class AsyncClient:
         if on_event is not None:
             check_plain_callback("on_event", on_event, 1)
         members = present(to=to, on_request=on_request, accept_edit=accept_edit, wait_ms=wait_ms)
-        run = AsyncMigrationRun(self._transport, keyspace, {"files": read_files(source), **members}, on_event)
+        run = AsyncMigrationRun(self._transport, {"files": read_files(source), **members}, on_event)
         return await run.follow()
 
     async def close(self) -> None:

@@ -11,7 +11,7 @@ from .._declarations import Comparison, Question, ViolationCount, to_sent_keyspa
 from .._errors import HoldfastError, parse_problem, protocol_error
 from .._generated import responses
 from .._generated.results import Migration
-from .._migration_files import MigrationSource, read_files
+from .._migration_files import DEFAULT_KEYSPACE, MigrationSource, find_records_keyspace, read_files
 from .._options import CallOptions, given
 from .._protocol import Request, parse_object, present, resource_path
 from .._results import MigrationEvent, from_json
@@ -24,15 +24,15 @@ _RETRY_DEADLINES = 6
 
 @checks_arguments
 class AsyncMigrations:
-    """The history of migrations. `keyspace` is that of their records. The client's `migrate` applies them."""
+    """The history of migrations. The client's `migrate` applies them."""
 
     def __init__(self, transport: AsyncTransport) -> None:
         self._transport = transport
 
     async def list(
-        self, *, keyspace: str = "migrations", **options: Unpack[CallOptions]
+        self, *, keyspace: str = DEFAULT_KEYSPACE, **options: Unpack[CallOptions]
     ) -> Sequence[Migration]:
-        """The migrations that have begun, in the order of their numbers."""
+        """The migrations that have begun, in the order of their numbers. `keyspace` has their records."""
         path = resource_path(keyspace, "migrations")
         return await self._send(Request("GET", path, "read", given(options, CallOptions)))
 
@@ -40,20 +40,18 @@ class AsyncMigrations:
         self,
         source: MigrationSource = "migrations",
         *,
-        keyspace: str = "migrations",
         accept_edit: bool = False,
         **options: Unpack[CallOptions],
     ) -> Sequence[Migration]:
         """Like `list`, with the pending files. Raises `HF_BAD_REQUEST` if an applied file has changed."""
-        path = resource_path(keyspace, "migrations", "status")
         body = {"files": read_files(source), "accept_edit": accept_edit}
+        path = _to_path(body, "status")
         return await self._send(Request("POST", path, "read", given(options, CallOptions), body=body))
 
     async def resolve(
         self,
         source: MigrationSource = "migrations",
         *,
-        keyspace: str = "migrations",
         applied: Sequence[int] = (),
         pending: Sequence[int] = (),
         partial: Sequence[int] = (),
@@ -68,13 +66,13 @@ class AsyncMigrations:
             pending: The data lack their effects, so they will run from their first statement.
             partial: The data match their checkpoints, so they will continue there.
         """
-        path = resource_path(keyspace, "migrations", "resolution")
         body = {
             "files": read_files(source),
             "applied": [*applied],
             "pending": [*pending],
             "partial": [*partial],
         }
+        path = _to_path(body, "resolution")
         return await self._send(Request("POST", path, "unrepeatable", given(options, CallOptions), body=body))
 
     async def compare(
@@ -82,7 +80,6 @@ class AsyncMigrations:
         keyspaces: Mapping[str, Any],
         source: MigrationSource = "migrations",
         *,
-        keyspace: str = "migrations",
         name: str | None = None,
         drop: Sequence[str] = (),
         rename: Mapping[str, str] | None = None,
@@ -107,7 +104,7 @@ class AsyncMigrations:
             rename=[{"subject": subject, "to": to} for subject, to in (rename or {}).items()],
             count_violations=count_violations,
         )
-        path = resource_path(keyspace, "migrations", "comparison")
+        path = _to_path(body, "comparison")
         request = Request("POST", path, "read", given(options, CallOptions), body=body, steps=2)
         found = (await self._transport.send(request, responses.COMPARE_DECLARATION)).json
         return Comparison(
@@ -129,12 +126,11 @@ class AsyncMigrationRun:
     def __init__(
         self,
         transport: AsyncTransport,
-        keyspace: str,
         members: dict[str, Any],
         on_event: Callable[[MigrationEvent], object] | None,
     ) -> None:
         self._transport = transport
-        path, headers = resource_path(keyspace, "migrations"), {"content-type": "application/json"}
+        path, headers = _to_path(members), {"content-type": "application/json"}
         self._request = Request("POST", path, "repeatable", {}, {}, headers, encode_json(members))
         self._on_event = on_event
         self._applied = 0
@@ -192,6 +188,10 @@ class AsyncMigrationRun:
             return
         if self._on_event is not None:
             self._on_event(event)
+
+
+def _to_path(body: Mapping[str, Any], *action: str) -> str:
+    return resource_path(find_records_keyspace(body["files"]), "migrations", *action)
 
 
 def _parse(data: bytes, shape: shapes.Shape) -> dict[str, Any]:

@@ -12,7 +12,7 @@ from .._declarations import Comparison, Question, ViolationCount, to_sent_keyspa
 from .._errors import HoldfastError, parse_problem, protocol_error
 from .._generated import responses
 from .._generated.results import Migration
-from .._migration_files import MigrationSource, read_files
+from .._migration_files import DEFAULT_KEYSPACE, MigrationSource, find_records_keyspace, read_files
 from .._options import CallOptions, given
 from .._protocol import Request, parse_object, present, resource_path
 from .._results import MigrationEvent, from_json
@@ -25,13 +25,15 @@ _RETRY_DEADLINES = 6
 
 @checks_arguments
 class Migrations:
-    """The history of migrations. `keyspace` is that of their records. The client's `migrate` applies them."""
+    """The history of migrations. The client's `migrate` applies them."""
 
     def __init__(self, transport: Transport) -> None:
         self._transport = transport
 
-    def list(self, *, keyspace: str = "migrations", **options: Unpack[CallOptions]) -> Sequence[Migration]:
-        """The migrations that have begun, in the order of their numbers."""
+    def list(
+        self, *, keyspace: str = DEFAULT_KEYSPACE, **options: Unpack[CallOptions]
+    ) -> Sequence[Migration]:
+        """The migrations that have begun, in the order of their numbers. `keyspace` has their records."""
         path = resource_path(keyspace, "migrations")
         return self._send(Request("GET", path, "read", given(options, CallOptions)))
 
@@ -39,20 +41,18 @@ class Migrations:
         self,
         source: MigrationSource = "migrations",
         *,
-        keyspace: str = "migrations",
         accept_edit: bool = False,
         **options: Unpack[CallOptions],
     ) -> Sequence[Migration]:
         """Like `list`, with the pending files. Raises `HF_BAD_REQUEST` if an applied file has changed."""
-        path = resource_path(keyspace, "migrations", "status")
         body = {"files": read_files(source), "accept_edit": accept_edit}
+        path = _to_path(body, "status")
         return self._send(Request("POST", path, "read", given(options, CallOptions), body=body))
 
     def resolve(
         self,
         source: MigrationSource = "migrations",
         *,
-        keyspace: str = "migrations",
         applied: Sequence[int] = (),
         pending: Sequence[int] = (),
         partial: Sequence[int] = (),
@@ -67,13 +67,13 @@ class Migrations:
             pending: The data lack their effects, so they will run from their first statement.
             partial: The data match their checkpoints, so they will continue there.
         """
-        path = resource_path(keyspace, "migrations", "resolution")
         body = {
             "files": read_files(source),
             "applied": [*applied],
             "pending": [*pending],
             "partial": [*partial],
         }
+        path = _to_path(body, "resolution")
         return self._send(Request("POST", path, "unrepeatable", given(options, CallOptions), body=body))
 
     def compare(
@@ -81,7 +81,6 @@ class Migrations:
         keyspaces: Mapping[str, Any],
         source: MigrationSource = "migrations",
         *,
-        keyspace: str = "migrations",
         name: str | None = None,
         drop: Sequence[str] = (),
         rename: Mapping[str, str] | None = None,
@@ -106,7 +105,7 @@ class Migrations:
             rename=[{"subject": subject, "to": to} for subject, to in (rename or {}).items()],
             count_violations=count_violations,
         )
-        path = resource_path(keyspace, "migrations", "comparison")
+        path = _to_path(body, "comparison")
         request = Request("POST", path, "read", given(options, CallOptions), body=body, steps=2)
         found = (self._transport.send(request, responses.COMPARE_DECLARATION)).json
         return Comparison(
@@ -128,12 +127,11 @@ class MigrationRun:
     def __init__(
         self,
         transport: Transport,
-        keyspace: str,
         members: dict[str, Any],
         on_event: Callable[[MigrationEvent], object] | None,
     ) -> None:
         self._transport = transport
-        path, headers = resource_path(keyspace, "migrations"), {"content-type": "application/json"}
+        path, headers = _to_path(members), {"content-type": "application/json"}
         self._request = Request("POST", path, "repeatable", {}, {}, headers, encode_json(members))
         self._on_event = on_event
         self._applied = 0
@@ -191,6 +189,10 @@ class MigrationRun:
             return
         if self._on_event is not None:
             self._on_event(event)
+
+
+def _to_path(body: Mapping[str, Any], *action: str) -> str:
+    return resource_path(find_records_keyspace(body["files"]), "migrations", *action)
 
 
 def _parse(data: bytes, shape: shapes.Shape) -> dict[str, Any]:

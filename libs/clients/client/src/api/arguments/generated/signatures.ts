@@ -989,25 +989,22 @@ const Object_cc7b = is.object({
   name: is.unicode,
   text: is.unicode,
 }, 'name', 'text');
-const ApplyMigrationsOptions_8331 = is.object({
+const ApplyMigrationsOptions_ab2c = is.object({
   acceptEdit: is.boolean,
-  keyspace: is.unicode,
   onEvent: is.callable,
   onRequest: is.boolean,
   signal: AbortSignalLike_a4c7,
   to: is.number,
   waitMs: is.number,
 });
-const Object_2df7 = is.object({
+const Object_28a6 = is.object({
   acceptEdit: is.boolean,
   deadlineMs: REFINED['CallOptions.deadlineMs'],
-  keyspace: is.unicode,
   signal: AbortSignalLike_a4c7,
 });
-const Object_1cd4 = is.object({
+const Object_ce07 = is.object({
   applied: is.arrayOf(is.number),
   deadlineMs: REFINED['CallOptions.deadlineMs'],
-  keyspace: is.unicode,
   partial: is.arrayOf(is.number),
   pending: is.arrayOf(is.number),
   signal: AbortSignalLike_a4c7,
@@ -1038,11 +1035,10 @@ const Object_9904 = is.object({
   subject: is.unicode,
   to: is.unicode,
 }, 'subject', 'to');
-const ComparisonOptions_eba8 = is.object({
+const ComparisonOptions_9210 = is.object({
   countViolations: is.boolean,
   deadlineMs: REFINED['CallOptions.deadlineMs'],
   drop: is.arrayOf(is.unicode),
-  keyspace: is.unicode,
   keyspaces: is.arrayOf(Object_2ba3),
   name: is.unicode,
   rename: is.arrayOf(Object_9904),
@@ -1546,11 +1542,11 @@ export const WEBHOOKS = {
   delete: rejects({ keyspace: is.unicode, queue: is.unicode, options: is.optional(CallOptions_1bec) }),
 };
 export const MIGRATIONS = {
-  apply: rejects({ files: is.arrayOf(Object_cc7b), options: is.optional(ApplyMigrationsOptions_8331) }),
+  apply: rejects({ files: is.arrayOf(Object_cc7b), options: is.optional(ApplyMigrationsOptions_ab2c) }),
   list: rejects({ options: is.optional(Object_a7b6) }),
-  status: rejects({ files: is.arrayOf(Object_cc7b), options: is.optional(Object_2df7) }),
-  resolve: rejects({ files: is.arrayOf(Object_cc7b), options: Object_1cd4 }),
-  compare: rejects({ files: is.arrayOf(Object_cc7b), options: ComparisonOptions_eba8 }),
+  status: rejects({ files: is.arrayOf(Object_cc7b), options: is.optional(Object_28a6) }),
+  resolve: rejects({ files: is.arrayOf(Object_cc7b), options: Object_ce07 }),
+  compare: rejects({ files: is.arrayOf(Object_cc7b), options: ComparisonOptions_9210 }),
 };
 export const TRANSACTION = {
   in: throws({ keyspace: Keyspace_c416 }),

@@ -52,7 +52,7 @@ const untilBegun = (keyspace: string): Promise<unknown> =>
 
 function startCli(args: readonly string[], token = cluster.rootKey) {
   const child = spawn(process.execPath, [join(ROOT, 'apps/cli/bin/holdfast.js'), ...args], {
-    env: { HOLDFAST_TOKEN: token, HOLDFAST_URL: cluster.gatewayUrl },
+    env: { HOLDFAST_TOKEN: token, HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_ADMIN: cluster.adminUrl },
   });
   let out = '';
   for (const stream of [child.stdout, child.stderr])
@@ -111,6 +111,21 @@ it.each(['SIGKILL', 'SIGTERM'] as const)(
     expect(await countByN(signal)).toEqual([{ n: 1, c: ROWS }]);
   },
 );
+
+it('a job with a first key changes that row and the later ones', async () => {
+  await fill('f');
+  const from = `from=base64url:${Buffer.from('k5').toString('base64url')}`;
+  const start = (query: string) => startCli(['job', 'start', 'statement', `query=${query}`, from]).ended;
+  expect(await start('UPDATE f SET n = n + 1 WHERE TRUE LIMIT 1')).toMatchObject({
+    out: expect.stringContaining('can run in batches') as string,
+  });
+  expect(await start('UPDATE f SET n = n + 1 WHERE TRUE')).toMatchObject({ code: 0 });
+  const groups = "SELECT DISTINCT _key >= 'k5' AS later, n FROM f ORDER BY n";
+  expect(await db.query(groups).all()).toEqual([
+    { later: false, n: 0 },
+    { later: true, n: 1 },
+  ]);
+});
 
 it('a job changes each row once after its process was killed', async () => {
   await fill('j');

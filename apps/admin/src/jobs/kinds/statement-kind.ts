@@ -1,10 +1,12 @@
 import { type Clock, type Random, sleep } from '@holdfast/io';
 import { BATCH_KEYS_MAX, type BatchProgress, checkChange, runInBatches } from '@holdfast/migrate';
-import { HoldfastError } from '@holdfast/wire';
+import { badRequest, HoldfastError, KEY_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
 import type { JobKind } from './job-kind.ts';
 
 const QUERY_CHARS_MAX = 16_384;
+/** More than the encoding of the longest key. */
+const FROM_CHARS_MAX = 2 * KEY_BYTES_MAX;
 
 const parameters = z.strictObject({
   query: z
@@ -18,6 +20,12 @@ const parameters = z.strictObject({
     .max(BATCH_KEYS_MAX)
     .optional()
     .describe('Most keys of one transaction. Smaller batches leave more capacity to others.'),
+  from: z
+    .string()
+    .max(FROM_CHARS_MAX)
+    .regex(/^base64url:[\w-]+$/)
+    .optional()
+    .describe('The first key to cover, as base64url:…. A restore prints it for a job that it has ended.'),
   keyspace: z.string().optional().describe('Set by the cluster: the keyspace that the statement changes.'),
   keyspace_ids: z
     .record(z.string(), z.int())
@@ -38,11 +46,13 @@ export function statementKind(clock: Clock, random: Random): JobKind<z.output<ty
       caller.permitKeyspace('write', named(target));
       for (const source of sources) caller.permitKeyspace('read', named(source));
     },
-    async complete({ query, batch_size: batchSize }, findKeyspaceId) {
-      const { target, sources } = checkChange(query, []);
+    async complete({ query, batch_size: batchSize, from }, findKeyspaceId) {
+      const { target, sources, divisibleBy } = checkChange(query, []);
+      if (from !== undefined && divisibleBy === undefined)
+        throw badRequest('from needs a statement that can run in batches');
       const ids = new Map<string, number>();
       for (const name of [target, ...sources]) ids.set(name, await findKeyspaceId(name));
-      return { query, batch_size: batchSize, keyspace: target, keyspace_ids: Object.fromEntries(ids) };
+      return { query, batch_size: batchSize, from, keyspace: target, keyspace_ids: Object.fromEntries(ids) };
     },
     keyspaceIds: ({ keyspace_ids: ids }) => ids,
     async run(context) {
@@ -50,7 +60,9 @@ export function statementKind(clock: Clock, random: Random): JobKind<z.output<ty
       const checkpoint = client.openCheckpoint<Partial<BatchProgress>>(context.id);
       // From here on, the row exists. If it is gone, starting again would change rows twice.
       if (context.checkpoint === undefined) {
-        if ((await checkpoint.read()) === undefined) await checkpoint.write({});
+        const next = context.parameters.from?.split(':')[1];
+        const first = next === undefined ? {} : { next, changed: 0, scanned: 0, total: 0 };
+        if ((await checkpoint.read()) === undefined) await checkpoint.write(first);
         await context.save({ isBegun: true });
       }
       const { changed } = await runInBatches({

@@ -26,7 +26,7 @@ import { readStoredValue, type StoredValue } from './stored-value.ts';
 
 /** The restored metadata of a cluster. The members are those of the new cluster. */
 export interface SystemRows {
-  /** The jobs of the kind `statement` that had not ended, or had failed or been cancelled midway. Jobs are not restored. */
+  /** The jobs of the kind `statement` that had not ended, and had rows left. Jobs are not restored. */
   readonly unfinishedStatements: readonly UnfinishedStatement[];
   /** Including the internal ones. */
   readonly keyspaces: readonly KeyspaceRecord[];
@@ -73,7 +73,7 @@ export async function systemRowsAt(
   const apiKeys: SystemRow[] = [];
   const dynamoDbCredentials: SystemRow[] = [];
   const keyspaceEnds: SystemRow[] = [];
-  const statements: (UnfinishedStatement & { readonly hasEnded: boolean })[] = [];
+  const statements: UnfinishedStatement[] = [];
   const checkpoints = new Map<string, { readonly next?: string | null } | undefined>();
   const use = (row: { readonly key: Uint8Array; readonly value: Uint8Array }): undefined => {
     const name = decodeUtf8(row.key) ?? '';
@@ -98,8 +98,8 @@ export async function systemRowsAt(
       if (decodeKeyspaceEnd(stored.value).endedMs > 0) keyspaceEnds.push({ key: utf8(name), ...stored });
     } else if (name.startsWith('job/')) {
       const { id = '', kind, endedAtMs, parameters }: StoredJob = decodeJsonObject(stored.value) ?? {};
-      if (kind === 'statement')
-        statements.push({ id, query: parameters?.query ?? '', hasEnded: endedAtMs !== undefined });
+      if (kind === 'statement' && endedAtMs === undefined)
+        statements.push({ id, query: parameters?.query ?? '' });
     } else if (name.startsWith(JOB_CHECKPOINTS)) {
       checkpoints.set(name.slice(JOB_CHECKPOINTS.length), decodeJsonObject(stored.value));
     } else if (name.startsWith(WEBHOOK_PREFIX)) {
@@ -120,9 +120,9 @@ export async function systemRowsAt(
     apiKeys,
     dynamoDbCredentials,
     keyspaceEnds,
-    unfinishedStatements: statements.flatMap(({ id, query, hasEnded }) => {
+    unfinishedStatements: statements.flatMap(({ id, query }) => {
       const next = checkpoints.get(id)?.next;
-      return next === null || (next === undefined && hasEnded) ? [] : { id, query, next };
+      return next === null ? [] : { id, query, next };
     }),
     webhooks:
       webhooks.length === 0

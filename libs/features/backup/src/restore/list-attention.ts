@@ -1,5 +1,4 @@
 import type { KeyspaceInfo } from '@holdfast/client';
-import { decodeUtf8, fromBase64 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { type KeyspaceRecord, companionName } from '@holdfast/catalog';
 import { failReplacedFeeds, listFeeds } from '../cluster/feed-continuation.ts';
@@ -79,21 +78,10 @@ function unchecked(subject: string, command: string): (error: unknown) => readon
 }
 
 function describeStatement({ id, query, next }: UnfinishedStatement): Attention {
-  const advice =
-    next === undefined
-      ? 'It had changed no row. To run it, remove the comment sign.'
-      : `Restrict it to the rows that it has not reached, ${describeKeysFrom(next)}, and then remove the comment sign.`;
+  const operands = [`query=${query}`, ...(next === undefined ? [] : [`from=base64url:${next}`])];
   return {
     kind: 'job',
-    problem: `The statement of the job ${id} was unfinished, and jobs are not restored. ${advice}`,
-    command: `# ${formatCommand('holdfast job start statement', [`query=${query}`])}`,
+    problem: `The statement of the job ${id} was unfinished, and jobs are not restored. The command changes the remaining rows. Remove its comment sign, and run it only once.`,
+    command: `# ${formatCommand('holdfast job start statement', operands)}`,
   };
-}
-
-/** A condition to paste into the statement, unless a terminal cannot show the key. @param key in base64url */
-function describeKeysFrom(key: string): string {
-  const text = decodeUtf8(fromBase64(key));
-  return text === undefined || /\p{C}/u.test(text)
-    ? `which begin at the key base64url:${key}`
-    : `with _key >= '${text.replaceAll("'", "''")}'`;
 }

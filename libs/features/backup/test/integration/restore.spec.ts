@@ -9,7 +9,7 @@ import {
 import { endedKeyspaceKey, SYSTEM_KEYSPACE_ID, WEBHOOK_CHANGES_KEY, WEBHOOK_PREFIX } from '@holdfast/catalog';
 import { HoldfastError } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
-import { base64Url, decodeUtf8, type KeyspaceId, Prng, sleep, utf8 } from '@holdfast/io';
+import { decodeUtf8, type KeyspaceId, Prng, sleep, utf8 } from '@holdfast/io';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { SimDisk } from '@holdfast/sim';
 import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
@@ -285,9 +285,9 @@ describe('a restore into a new cluster', () => {
         for (const [key, value] of Object.entries({
           'api-key/ab': {},
           ...Object.fromEntries(['1', '2', '3'].map((id) => [`job/${id}`, job(id)])),
-          ...Object.fromEntries(['4', '5'].map((id) => [`job/${id}`, { ...job(id), endedAtMs: 1 }])),
-          'job-checkpoint/2': { next: base64Url(utf8(String.raw`["it's\\`)) },
-          'job-checkpoint/4': { next: base64Url(utf8('a\n')) },
+          'job/4': { ...job('4'), endedAtMs: 1 },
+          'job-checkpoint/2': { next: 'azUwMA' },
+          'job-checkpoint/4': { next: 'azUwMA' },
           'job-checkpoint/3': { next: null },
         }))
           await source.client.execute({
@@ -309,13 +309,10 @@ describe('a restore into a new cluster', () => {
           { name: 'of-ab', owner: { id: 'ab' }, failure: apiKeys ? undefined : 'its API key does not exist' },
           { name: 'of-root', failure: undefined },
         ]);
-        expect(attention.at(-1)?.command).toBe(
-          "# holdfast job start statement 'query=DELETE FROM a WHERE TRUE'",
-        );
-        expect(attention.filter(({ kind }) => kind === 'job').map(({ problem }) => problem)).toEqual([
-          expect.stringMatching(/job 1 .* changed no row/),
-          expect.stringContaining(String.raw`with _key >= '["it''s\\',`),
-          expect.stringMatching(/job 4 .* base64url:YQo,/),
+        const start = "# holdfast job start statement 'query=DELETE FROM a WHERE TRUE'";
+        expect(attention.filter(({ kind }) => kind === 'job').map(({ command }) => command)).toEqual([
+          start,
+          `${start} from=base64url:azUwMA`,
         ]);
         expect(attention.some(({ command }) => command.includes('holdfast job schedule set of-ab'))).toBe(
           !apiKeys,

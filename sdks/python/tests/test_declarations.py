@@ -306,6 +306,16 @@ def test_refuses_a_malformed_declaration(db: Client, declared: Any) -> None:
         db.migrations.compare({"users": declared}, {})
 
 
+def test_reads_only_a_name_from_the_file_of_the_records(db: Client, name: str) -> None:
+    files = {"1.sql": f"CREATE KEYSPACE {name}"}
+    db.migrate(files | create_files(name))
+    [migration] = db.migrations.status(files | {"records-keyspace.txt": f"\ufeff{name}_records\r\n"})
+    assert migration.state == "applied"
+    for text in ("", f'"{name}_records"', f"# Records\n{name}_records"):
+        with fails("HF_BAD_REQUEST"):
+            db.migrations.status(files | {"records-keyspace.txt": text})
+
+
 def test_names_a_model_that_pydantic_cannot_describe(db: Client, name: str) -> None:
     class Hook(BaseModel):
         call: Callable[[], None]

@@ -82,6 +82,14 @@ it('runs each statement with the rights of the caller, and records it in its nam
   expect(await listActions(admin)).toEqual(expect.arrayContaining(['index.create n', 'migration.apply 2']));
 });
 
+it.each(['', '"a"', '# Records\na'])(
+  'refuses %j as the name of the keyspace of the records',
+  async (text) => {
+    const files = { 'records-keyspace.txt': text, '1.sql': 'CREATE KEYSPACE a' };
+    await expect(listMigrations(db, files)).rejects.toThrow('records-keyspace.txt must contain only');
+  },
+);
+
 it('lets concurrent callers share one run', async () => {
   const keyspace = 'mig_shared_records';
   const files = await fill('mig_shared');

@@ -1,7 +1,11 @@
+import { RECORDS_FILE } from '@holdfast/client';
 import { badRequest } from '@holdfast/wire';
 import type { BatchProgress } from './batches.ts';
 import type { Migration } from './migration-files.ts';
 import type { Action, Step } from './migration-step.ts';
+
+/** The advice for a caller whose files have nothing in common with the records. */
+export const OTHER_APPLICATION = `If the records are those of another application, name a keyspace for yours in ${RECORDS_FILE}`;
 
 /** What a statement does to which keyspaces. */
 export interface Effect {
@@ -66,44 +70,55 @@ export function checkFiles(
   records: readonly MigrationRecord[],
   acceptEdit: boolean,
 ): void {
+  const names = new Set(migrations.map(({ file }) => file));
+  const advice = records.some(({ file }) => names.has(file)) ? '' : `. ${OTHER_APPLICATION}`;
+  const contradiction = findContradiction(migrations, records, acceptEdit);
+  if (contradiction !== undefined) throw badRequest(contradiction + advice);
+}
+
+function findContradiction(
+  migrations: readonly Migration[],
+  records: readonly MigrationRecord[],
+  acceptEdit: boolean,
+): string | undefined {
   const byVersion = new Map(records.map((record) => [record.version, record]));
   const begun = records.filter((record) => record.statements.length > 0);
   const versions = new Set(migrations.map(({ version }) => version));
   const lastFile = migrations.at(-1)?.version ?? -1;
   const missing = begun.find(({ version }) => version < lastFile && !versions.has(version));
-  if (missing !== undefined)
-    throw badRequest(`${missing.file} has begun in this cluster, but its file is missing`);
+  if (missing !== undefined) return `${missing.file} has begun in this cluster, but its file is missing`;
   const last = begun.at(-1);
   for (const migration of migrations) {
     const record = byVersion.get(migration.version);
-    if (record !== undefined) checkUnchanged(migration, record, acceptEdit);
-    else if (last !== undefined && migration.version < last.version)
-      throw badRequest(
-        `${migration.file} comes before ${last.file}, which has begun in this cluster: give it a higher number`,
-      );
+    const edit = record && findEdit(migration, record, acceptEdit);
+    if (edit !== undefined) return edit;
+    if (record === undefined && last !== undefined && migration.version < last.version)
+      return `${migration.file} comes before ${last.file}, which has begun in this cluster: give it a higher number`;
   }
+  return undefined;
 }
 
-function checkUnchanged({ file, steps }: Migration, record: MigrationRecord, acceptEdit: boolean): void {
+function findEdit(
+  { file, steps }: Migration,
+  record: MigrationRecord,
+  acceptEdit: boolean,
+): string | undefined {
   const edited = [...record.statements.entries()].filter(
     ([position, { digest }]) => steps.at(position)?.digest !== digest,
   );
   const isExtended = record.applied_at !== undefined && steps.length > record.statements.length;
   if (isExtended || edited.some(([, { state }]) => state === 'applied'))
-    throw badRequest(`${file} has changed since it was applied: restore it, and add a new migration`);
+    return `${file} has changed since it was applied: restore it, and add a new migration`;
   for (const [position, statement] of edited) {
     const { progress, following = [] } = statement;
     if (progress === undefined) continue;
     const subject = `${file}: statement ${position + 1} has changed ${progress.changed} rows`;
     if (!isEditedInPlace(statement, steps.slice(position)))
-      throw badRequest(
-        `${subject}, so it can only be edited in place: keep its keyspaces, its position, and the number of statements (${position + 1 + following.length}). Repair rows with holdfast query, or skip the remaining ones with WHERE FALSE`,
-      );
+      return `${subject}, so it can only be edited in place: keep its keyspaces, its position, and the number of statements (${position + 1 + following.length}). Repair rows with holdfast query, or skip the remaining ones with WHERE FALSE`;
     if (!acceptEdit)
-      throw badRequest(
-        `${subject}, and was then edited: restore it, or apply the new text to the remaining rows with --accept-edit`,
-      );
+      return `${subject}, and was then edited: restore it, or apply the new text to the remaining rows with --accept-edit`;
   }
+  return undefined;
 }
 
 /**

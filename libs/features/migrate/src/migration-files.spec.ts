@@ -190,5 +190,6 @@ describe('after two migrations', () => {
     [{ ...FILES, 's.json': '{"const": "ab"}' }, '3.sql has changed'],
     [{ ...FILES, '2.sql': 'CREATE KEYSPACE b' }, '2.sql comes before 3.sql'],
     [{ '3.sql': FILES['3.sql'], 's.json': FILES['s.json'] }, 'its file is missing'],
+    [{ '1_other.sql': 'CREATE KEYSPACE b' }, 'name a keyspace for yours in records-keyspace.txt'],
   ])('other files are refused, case %#', (files, message) => expect(() => pending(files)).toThrow(message));
 });

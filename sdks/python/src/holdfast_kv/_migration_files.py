@@ -1,6 +1,7 @@
 """Reads a directory of migrations. The gateway parses the files."""
 
 import os
+import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
 from typing import TypeAlias
@@ -28,7 +29,10 @@ def read_files(source: MigrationSource) -> list[dict[str, str]]:
 
 def find_records_keyspace(files: list[dict[str, str]]) -> str:
     """It is no option, because a caller that forgot one would find no records, and apply all files again."""
-    return next((file["text"].strip() for file in files if file["name"] == _RECORDS_FILE), DEFAULT_KEYSPACE)
+    text = next((file["text"] for file in files if file["name"] == _RECORDS_FILE), DEFAULT_KEYSPACE)
+    if found := re.fullmatch(r"\ufeff?\s*([^\W_][\w.-]{0,127})\s*", text, re.ASCII):
+        return found[1]
+    raise bad_request(f"{_RECORDS_FILE} must contain only the name of a keyspace")
 
 
 def _read_directory(directory: Path) -> Iterator[tuple[str, str]]:

@@ -1,3 +1,4 @@
+import { isKeyspaceName } from '@holdfast/catalog';
 import type { AbortSignalLike, CallOptions } from '@holdfast/transport';
 import type {
   ApplyMigrationsBody,
@@ -7,6 +8,7 @@ import type {
   Migration,
   ResolveMigrationsBody,
 } from '@holdfast/transport/api';
+import { badRequest } from '@holdfast/wire';
 import type { CoordinationRoute, CoordinationRoutes } from '../http/coordination-routes.ts';
 import type { MigrationStreams } from '../http/migration-streams.ts';
 import { keyspacePath } from '../http/rest-request.ts';
@@ -132,10 +134,13 @@ export class Migrations {
  * The keyspace of the records and the lock of a directory. It is no option, because a caller that forgot one would find no records,
  * and apply all files again.
  *
+ * @throws HoldfastError `HF_BAD_REQUEST`
  * @internal
  */
 export function findRecordsKeyspace(files: readonly MigrationFile[]): string {
-  return files.find(({ name }) => name === RECORDS_FILE)?.text.trim() ?? DEFAULT_KEYSPACE;
+  const keyspace = files.find(({ name }) => name === RECORDS_FILE)?.text.trim() ?? DEFAULT_KEYSPACE;
+  if (isKeyspaceName(keyspace)) return keyspace;
+  throw badRequest(`${RECORDS_FILE} must contain only the name of a keyspace`);
 }
 
 function toPath(keyspace: string): string {

@@ -12,6 +12,7 @@ import { DefinitionError, PathError } from '@holdfast/index';
 import { QueryError } from '@holdfast/query';
 import { createDefinition, SchemaError } from '@holdfast/schema';
 import { badRequest, hasCode, HoldfastError } from '@holdfast/wire';
+import { OTHER_APPLICATION } from '../history.ts';
 import type { Migration } from '../migration-files.ts';
 import { type KeyspaceState, replay, type Settings, toSettings } from './keyspace-state.ts';
 import {
@@ -74,6 +75,7 @@ export async function compareDeclaration(
     if (state === 'in_doubt') return [`The migration ${file} is in doubt. Mark it with "migrate resolve".`];
     return state === 'applied' ? [] : [`The migration ${file} is not applied.`];
   });
+  if (migrations.length === 0 && obstacles.length > 0) obstacles.push(`${OTHER_APPLICATION}.`);
   const [declared, written, cluster] = [
     new Map<string, KeyspaceState>(),
     new Map(replay(migrations)),

@@ -28,7 +28,7 @@ def read_files(source: MigrationSource) -> list[dict[str, str]]:
 
 
 def find_records_keyspace(files: list[dict[str, str]]) -> str:
-    """It is no option, because a caller that forgot one would find no records, and apply all files again."""
+    """The keyspace of the records of these files. Raises `HF_BAD_REQUEST` for an invalid name."""
     text = next((file["text"] for file in files if file["name"] == _RECORDS_FILE), DEFAULT_KEYSPACE)
     if found := re.fullmatch(r"\ufeff?\s*([^\W_][\w.-]{0,127})\s*", text, re.ASCII):
         return found[1]

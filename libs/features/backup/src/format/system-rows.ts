@@ -46,8 +46,8 @@ export interface SystemRows {
 export interface UnfinishedStatement {
   readonly id: string;
   readonly query: string;
-  /** The first key that no batch has covered, in base64url; undefined before the first batch. */
-  readonly next?: string | undefined;
+  /** The parameter `from` of a job for the remaining rows; undefined if that is all of them. */
+  readonly from: string | undefined;
 }
 
 export interface SystemRow extends StoredValue {
@@ -99,7 +99,7 @@ export async function systemRowsAt(
     } else if (name.startsWith('job/')) {
       const { id = '', kind, endedAtMs, parameters }: StoredJob = decodeJsonObject(stored.value) ?? {};
       if (kind === 'statement' && endedAtMs === undefined)
-        statements.push({ id, query: parameters?.query ?? '' });
+        statements.push({ id, query: parameters?.query ?? '', from: parameters?.from });
     } else if (name.startsWith(JOB_CHECKPOINTS)) {
       checkpoints.set(name.slice(JOB_CHECKPOINTS.length), decodeJsonObject(stored.value));
     } else if (name.startsWith(WEBHOOK_PREFIX)) {
@@ -120,9 +120,9 @@ export async function systemRowsAt(
     apiKeys,
     dynamoDbCredentials,
     keyspaceEnds,
-    unfinishedStatements: statements.flatMap(({ id, query }) => {
+    unfinishedStatements: statements.flatMap(({ id, query, from }) => {
       const next = checkpoints.get(id)?.next;
-      return next === null ? [] : { id, query, next };
+      return next === null ? [] : { id, query, from: next === undefined ? from : `base64url:${next}` };
     }),
     webhooks:
       webhooks.length === 0
@@ -147,5 +147,5 @@ interface StoredJob {
   readonly id?: string;
   readonly kind?: string;
   readonly endedAtMs?: number;
-  readonly parameters?: { readonly query?: string };
+  readonly parameters?: { readonly query?: string; readonly from?: string };
 }

@@ -77,8 +77,8 @@ function unchecked(subject: string, command: string): (error: unknown) => readon
   };
 }
 
-function describeStatement({ id, query, next }: UnfinishedStatement): Attention {
-  const operands = [`query=${query}`, ...(next === undefined ? [] : [`from=base64url:${next}`])];
+function describeStatement({ id, query, from }: UnfinishedStatement): Attention {
+  const operands = [`query=${query}`, ...(from === undefined ? [] : [`from=${from}`])];
   return {
     kind: 'job',
     problem: `The statement of the job ${id} was unfinished, and jobs are not restored. The command changes the remaining rows. Remove its comment sign, and run it only once.`,

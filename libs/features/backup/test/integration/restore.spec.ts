@@ -286,6 +286,7 @@ describe('a restore into a new cluster', () => {
           'api-key/ab': {},
           ...Object.fromEntries(['1', '2', '3'].map((id) => [`job/${id}`, job(id)])),
           'job/4': { ...job('4'), endedAtMs: 1 },
+          'job/5': { ...job('5'), parameters: { ...job('5').parameters, from: 'base64url:YQ' } },
           'job-checkpoint/2': { next: 'azUwMA' },
           'job-checkpoint/4': { next: 'azUwMA' },
           'job-checkpoint/3': { next: null },
@@ -313,6 +314,7 @@ describe('a restore into a new cluster', () => {
         expect(attention.filter(({ kind }) => kind === 'job').map(({ command }) => command)).toEqual([
           start,
           `${start} from=base64url:azUwMA`,
+          `${start} from=base64url:YQ`,
         ]);
         expect(attention.some(({ command }) => command.includes('holdfast job schedule set of-ab'))).toBe(
           !apiKeys,

@@ -167,15 +167,16 @@ const ADMINISTRATIVE: readonly (readonly [
     () => send(`PUT ${INDEXES}/a`, { fields: ['a'], where: `b = '${MARKER}'` }),
   ],
   ['setSchema', 'schema.set', () => send('PUT /v1/keyspaces/walk/schema', { not: { const: MARKER } })],
+  ['createKeyspace', 'keyspace.create', () => send('POST /v1/keyspaces', { name: 'walk_records' })],
   [
     'applyMigrations',
     'migration.apply',
-    () => send('POST /v1/keyspaces/walk/migrations', { files: MIGRATIONS, to: 1 }),
+    () => send('POST /v1/keyspaces/walk_records/migrations', { files: MIGRATIONS, to: 1 }),
   ],
   [
     'resolveMigrations',
     'migration.resolve',
-    () => send('POST /v1/keyspaces/walk/migrations/resolution', { files: MIGRATIONS, applied: [2] }),
+    () => send('POST /v1/keyspaces/walk_records/migrations/resolution', { files: MIGRATIONS, applied: [2] }),
   ],
   ['deleteSchema', 'schema.delete', () => send('DELETE /v1/keyspaces/walk/schema?confirm=walk')],
   ['rebuildIndex', 'index.rebuild', () => send(`POST ${INDEXES}/a:rebuild`)],

@@ -80,7 +80,7 @@ export class ScheduleModel {
       if (waiting > 1)
         throw violation('schedule-duplicate', 'A schedule that skips has two unfinished messages.', { name });
     };
-    await session.attempt(work(), REPLACED);
+    await session.attempt(work(), CONFLICT, REPLACED);
   }
 
   async consume(session: Session): Promise<void> {

@@ -18,7 +18,7 @@ export const EXPRESSION_BYTES_MAX = 4096;
 export const EXPRESSION_DEPTH_MAX = 150;
 /** Operands on the right side of `IN`. */
 export const IN_OPERANDS_MAX = 100;
-/** Steps for evaluating the expressions of one request for one item. A step is one compared element, or 64 compared characters. */
+/** Steps for evaluating the expressions of one request for one item. A step is one compared element, or 64 compared characters. A map, and each of its members, counts four. */
 export const EVALUATION_STEPS_MAX = 1_000_000;
 /** The items that one page of `Query` or `Scan` reads, and the records of `GetRecords`, in bytes. */
 export const PAGE_BYTES_MAX = 1024 * 1024;

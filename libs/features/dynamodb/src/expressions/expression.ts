@@ -67,6 +67,8 @@ export class EvaluationBudget {
   }
 }
 
+/** The steps of a map, and of each of its members. Enumerating names takes several times as long as reading a list. */
+const MAP_STEPS = 4;
 const knownSteps = new WeakMap<Value, number>();
 
 function countSteps(value: Value): number {
@@ -74,9 +76,10 @@ function countSteps(value: Value): number {
   if (text !== undefined) return 1 + (text.length >> 6);
   let steps = knownSteps.get(value);
   if (steps !== undefined) return steps;
-  steps = 1;
+  steps = value.M === undefined ? 1 : MAP_STEPS;
   for (const element of value.SS ?? value.NS ?? value.BS ?? []) steps += 1 + (element.length >> 6);
-  for (const child of value.L ?? Object.values(value.M ?? {})) steps += countSteps(child);
+  for (const element of value.L ?? []) steps += countSteps(element);
+  for (const name in value.M) steps += MAP_STEPS - 1 + countSteps(value.M[name]);
   if (steps > 64) knownSteps.set(value, steps);
   return steps;
 }

@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest';
-import { readItem } from '../values/attribute-value.ts';
+import { ITEM_BYTES_MAX, ITEM_DEPTH_MAX } from '../limits.ts';
+import { type Item, readItem, sizeOfItem } from '../values/attribute-value.ts';
 import { Binder } from './binder.ts';
 import { holds } from './condition.ts';
 import { EvaluationBudget } from './expression.ts';
@@ -98,6 +99,57 @@ describe('updates', () => {
     ['SET n = :one SET s = :one', 'only be used once'],
   ])('refuses %s', (text, message) => {
     expect(() => update(text)).toThrow(message);
+  });
+
+  it('refuses to move a value below the deepest level', () => {
+    const nest = (depth: number): object =>
+      depth === 1
+        ? N(1)
+        : depth % 2 === 0
+          ? { L: [nest(depth - 1), N(1)] }
+          : { M: { a: nest(depth - 1), b: N(1) } };
+    const move = (depth: number): Item =>
+      applyUpdate(
+        bind().update('SET m.a = a')!,
+        readItem({ m: { M: {} }, a: nest(depth) }),
+        new EvaluationBudget(),
+      );
+    expect(move(ITEM_DEPTH_MAX - 1)['m']).toEqual({ M: { a: nest(ITEM_DEPTH_MAX - 1) } });
+    expect(() => move(ITEM_DEPTH_MAX)).toThrow('Nesting Levels');
+  });
+});
+
+describe('the budget for maps', () => {
+  const repeat = <T>(length: number, create: (i: number) => T): T[] =>
+    Array.from({ length }, (_, i) => create(i));
+  const map = (members: number): object => ({
+    M: Object.fromEntries(repeat(members, (i) => [i.toString(36), { NULL: true }])),
+  });
+  const copy = (count: number): string => `SET ${repeat(count, (i) => `x${i} = a`).join()}`;
+
+  it.each([
+    ['one map', map(10_000)],
+    ['a list of maps', { L: repeat(10_000, () => map(0)) }],
+  ])('ends sooner for %s than for a list of as many numbers', (_, value) => {
+    const uses = [
+      (item: Item) => test(repeat(15, () => 'a = b').join(' AND '), item),
+      (item: Item) => test(repeat(30, () => 'size(a) > :one').join(' AND '), item),
+      (item: Item) => applyUpdate(bind().update(copy(30))!, item, new EvaluationBudget()),
+    ];
+    const numbers = list(...repeat(10_000, () => 2));
+    for (const use of uses) {
+      expect(use(readItem({ a: numbers, b: numbers }))).toBeTruthy();
+      expect(() => use(readItem({ a: value, b: value }))).toThrow('too much data');
+    }
+  });
+
+  it('suffices to compare and copy a map that fills an item', () => {
+    const item = readItem({ a: map(77_000) });
+    expect(sizeOfItem(item) / ITEM_BYTES_MAX).toBeCloseTo(1, 1);
+    const binder = new Binder({ ExpressionAttributeValues: { ':old': item['a'] } });
+    const budget = new EvaluationBudget();
+    expect(holds(binder.condition('ConditionExpression', 'a = :old')!, item, budget)).toBe(true);
+    expect(Object.keys(applyUpdate(binder.update('SET b = a REMOVE a')!, item, budget))).toEqual(['b']);
   });
 });
 

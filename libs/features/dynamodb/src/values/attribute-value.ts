@@ -170,8 +170,10 @@ export function tooDeep(): Error {
 
 /** The nesting of lists and maps; 1 for a value without elements. */
 export function depthOf({ L, M }: Value): number {
-  const children = L ?? (M && Object.values(M)) ?? [];
-  return 1 + children.reduce((depth, child) => Math.max(depth, depthOf(child)), 0);
+  let depth = 0;
+  for (const element of L ?? []) depth = Math.max(depth, depthOf(element));
+  for (const name in M) depth = Math.max(depth, depthOf(M[name]));
+  return 1 + depth;
 }
 
 /** The size in bytes by which DynamoDB limits and bills an item ("Item sizes and formats" in its developer guide). */

@@ -54,8 +54,8 @@ export function prefixEnd(prefix: Uint8Array): Uint8Array | undefined {
   let length = prefix.length;
   while (length > 0 && prefix[length - 1] === 0xff) length--;
   if (length === 0) return undefined;
-  // Not `slice`: on a Buffer it returns a view, and the caller's prefix would change.
-  const end = new Uint8Array(prefix.subarray(0, length));
+  // Not `slice`: on a Buffer it returns a view, and the caller's prefix would change. A view of a small array is slow to create.
+  const end = new Uint8Array(length === prefix.length ? prefix : prefix.subarray(0, length));
   end[length - 1] += 1;
   return end;
 }

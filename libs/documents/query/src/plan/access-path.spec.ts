@@ -3,9 +3,11 @@ import { type KeyInterval, utf8 } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { MemorySource } from '../../testing/memory-source.ts';
 import { bindQuery, makeRow } from '../../testing/run-query.ts';
-import { SelectRunner } from '../execute/page.ts';
+import { type ResumePoint, SelectRunner } from '../execute/page.ts';
 import { explainPlan, type PlanStep } from './explain.ts';
 import { planSelect } from './select-plan.ts';
+import { SPANS_MAX } from './single-paths.ts';
+import { UNKNOWN } from './statistics.ts';
 
 const INDEXES = [['email'], ['city', 'age'], ['age']].map((fields) =>
   fields.map((path) => ({ path: parsePath(path), descending: false })),
@@ -68,4 +70,53 @@ it('an index that narrows nothing is no way around a scan, however few entries i
   const { rows, indexes } = source.environment;
   const understated = indexes.map((index) => ({ ...index, statistics: { ...index.statistics, count: 10 } }));
   expect(new SelectRunner(plan).access({ rows, indexes: understated }).kind).toBe('keys');
+});
+
+describe('the branches of an OR', () => {
+  const range = (length: number, first = 0): number[] => Array.from({ length }, (_, i) => first + i);
+  const cities = (count: number, first = 0): string =>
+    `city IN (${range(count, first)
+      .map((i) => `'c${i}'`)
+      .join()})`;
+  const ages = (count: number): string => `age IN (${range(count).join()})`;
+
+  /** The keys that the union of the branches finds in pages of a few rows, and the number of spans of each branch. */
+  async function readUnion(branches: readonly string[]): Promise<{ keys: string[]; spans: number[] }> {
+    const text = `SELECT _key FROM u WHERE ${branches.join(' OR ')}`;
+    const { statement } = bindQuery(text);
+    if (statement.kind !== 'select') throw new Error('a SELECT');
+    const runner = new SelectRunner(planSelect(text, statement));
+    // In a large keyspace, each search of an index is cheaper than a scan.
+    const indexes = source.environment.indexes
+      .slice(0, 2)
+      .map((index) => ({ ...index, statistics: UNKNOWN }));
+    const union = runner.listAccessPaths({ rows: UNKNOWN, indexes }).find((path) => path.kind === 'union')!;
+    const request = { after: undefined, rowsMax: 1000, readsMax: 2000, readBytesMax: 1_000_000 };
+    const keys: string[] = [];
+    let resume: ResumePoint | undefined;
+    do {
+      const page = await runner.runBy(union, source, { ...request, resume });
+      keys.push(...page.rows.map((row) => (JSON.parse(row.text) as { _key: string })._key));
+      ({ resume } = page);
+    } while (resume !== undefined);
+    return {
+      keys,
+      spans: union.branches.flatMap(({ path }) => (path.kind === 'index' ? path.spans.length : [])),
+    };
+  }
+
+  it('share the spans of an index, and search fewer fields when those are used up', async () => {
+    const { keys, spans } = await readUnion(range(40).map((i) => `${cities(5, 5 * i)} AND ${ages(60)}`));
+    expect(spans).toEqual([300, 300, 300, ...range(37).map(() => 5)]);
+    const young = range(5000).filter((i) => i % 90 < 60);
+    expect(keys).toEqual(young.map((i) => `${'abcd'[i % 4]}/${i}`).sort());
+  });
+
+  it('have all spans of an index that the others do not search', async () => {
+    const emails = `email IN (${range(SPANS_MAX - 10)
+      .map((i) => `'${i}'`)
+      .join()})`;
+    const { spans } = await readUnion([cities(SPANS_MAX - 10, 20), emails]);
+    expect(spans).toEqual([SPANS_MAX - 10, SPANS_MAX - 10]);
+  });
 });

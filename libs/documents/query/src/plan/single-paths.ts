@@ -39,7 +39,7 @@ export const ENTRY_COST = 0.5;
 export const SORT_COST = 0.3;
 /** Above the cost of any scan, like `disable_cost` of PostgreSQL. Costs are finite, so that no sum or product of them is NaN. */
 const PROHIBITIVE_COST = 2 ** 60;
-/** Most intervals in which one query searches an index: the values of IN on several fields multiply, also with the intervals of keys. */
+/** Most intervals in which one query searches an index: the values of IN on several fields multiply, also with the intervals of keys. The branches of an OR share them, and each can have eight more. */
 export const SPANS_MAX = 1000;
 
 /** Fewest keys of a sample from which the share of whole values in an index is estimated. */
@@ -56,16 +56,21 @@ export const SORTED_ENTRIES_MAX = 100_000;
 
 type Unpriced<Path> = Path extends unknown ? Omit<Path, 'cost'> : never;
 
-/** The path over the rows themselves, then one or more per index. */
+/**
+ * The path over the rows themselves, then one or more per index.
+ *
+ * @param getSpansMax the most spans of a path over an index
+ */
 export function singlePaths(
   wanted: Wanted,
   found: Constraints,
   { rows, indexes }: PlanningContext,
+  getSpansMax: (index: UsableIndex) => number = () => SPANS_MAX,
 ): readonly (KeyPath | IndexPath)[] {
   const constraints = wanted.keys === undefined ? found : inKeys(found, wanted.keys);
   const keys = keyPath(wanted, constraints, rows);
   const usable = keys.spans.length === 0 ? [] : indexes.filter(({ where }) => implies(constraints, where));
-  const search = usable.length === 0 ? undefined : prepareSearch(wanted, constraints);
+  const search = usable.length === 0 ? undefined : prepareSearch(wanted, constraints, getSpansMax);
   const paths = [keys, ...usable.flatMap((index) => indexPaths(wanted, search as Search, index, rows.count))];
   // Every path finds all rows of the result, so the smallest estimate is an upper bound for their number.
   const resultRows = paths.reduce((least, path) => Math.min(least, path.rows), keys.rows);
@@ -137,6 +142,7 @@ interface Search {
   readonly cases: readonly Constraints[];
   /** Those of each conjunct. Different elements of an array can satisfy them, so a path can search for one of them only. */
   readonly elements: readonly Constraints['elements'][];
+  readonly getSpansMax: (index: UsableIndex) => number;
 }
 
 /** The field of an index whose elements are searched, and their values. */
@@ -146,12 +152,17 @@ interface ElementSearch {
   readonly number: number;
 }
 
-function prepareSearch({ where }: Wanted, constraints: Constraints): Search {
+function prepareSearch(
+  { where }: Wanted,
+  constraints: Constraints,
+  getSpansMax: Search['getSpansMax'],
+): Search {
   const conjuncts = constraints.elements.size === 0 ? [] : listConjuncts(where);
   return {
     constraints,
     cases: listCases(where, constraints),
     elements: conjuncts.map((conjunct) => deriveConstraints(conjunct).elements),
+    getSpansMax,
   };
 }
 
@@ -222,13 +233,14 @@ function findEntries(
 /** @param element undefined = whole values are searched */
 function indexPath(
   wanted: Wanted,
-  { constraints, cases }: Search,
+  { constraints, cases, getSpansMax }: Search,
   index: UsableIndex,
   element: ElementSearch | undefined,
   rowCount: number,
 ): Unpriced<IndexPath> {
   const { fields } = index;
-  const { levels, searchedFields, hasKeys, ...all } = findEntries(fields, constraints, element, SPANS_MAX);
+  const spansMax = getSpansMax(index);
+  const { levels, searchedFields, hasKeys, ...all } = findEntries(fields, constraints, element, spansMax);
   const equalFields = levels.length - 1;
   let spans: readonly KeyInterval[] = all.spans.toSorted((a, b) => compareBytes(a.start, b.start));
   const statistics = calibrate(index, rowCount);
@@ -237,7 +249,7 @@ function indexPath(
   if (element === undefined && index.where === undefined && searchedFields === 0)
     entries = Math.max(entries, rowCount);
   if (cases.length !== 1 || cases[0] !== constraints) {
-    const ofCases = cases.flatMap((one) => findEntries(fields, one, element, SPANS_MAX / cases.length).spans);
+    const ofCases = cases.flatMap((one) => findEntries(fields, one, element, spansMax / cases.length).spans);
     const inCases = joinSpans(ofCases);
     const narrowed = intersectSpanLists(spans, inCases);
     if (!isSameEntries(narrowed, joinSpans(spans))) {

@@ -80,7 +80,7 @@ describe('the branches of an OR', () => {
       .join()})`;
   const ages = (count: number): string => `age IN (${range(count).join()})`;
 
-  /** The keys that the union of the branches finds in pages of a few rows, and the number of spans of each branch. */
+  /** The keys that the union of the branches finds over all its pages, and the number of spans of each branch. */
   async function readUnion(branches: readonly string[]): Promise<{ keys: string[]; spans: number[] }> {
     const text = `SELECT _key FROM u WHERE ${branches.join(' OR ')}`;
     const { statement } = bindQuery(text);

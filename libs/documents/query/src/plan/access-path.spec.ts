@@ -5,8 +5,9 @@ import { MemorySource } from '../../testing/memory-source.ts';
 import { bindQuery, makeRow } from '../../testing/run-query.ts';
 import { type ResumePoint, SelectRunner } from '../execute/page.ts';
 import { explainPlan, type PlanStep } from './explain.ts';
+import type { PlanningContext, UnionPath } from './path-types.ts';
 import { planSelect } from './select-plan.ts';
-import { SPANS_MAX } from './single-paths.ts';
+import { PLANNED_SPANS_MAX, SPANS_MAX } from './single-paths.ts';
 import { UNKNOWN } from './statistics.ts';
 
 const INDEXES = [['email'], ['city', 'age'], ['age']].map((fields) =>
@@ -72,25 +73,73 @@ it('an index that narrows nothing is no way around a scan, however few entries i
   expect(new SelectRunner(plan).access({ rows, indexes: understated }).kind).toBe('keys');
 });
 
-describe('the branches of an OR', () => {
+describe('the budget of planning', () => {
   const range = (length: number, first = 0): number[] => Array.from({ length }, (_, i) => first + i);
   const cities = (count: number, first = 0): string =>
     `city IN (${range(count, first)
       .map((i) => `'c${i}'`)
       .join()})`;
   const ages = (count: number): string => `age IN (${range(count).join()})`;
+  const elements = range(8).map((i) => `${i} IN age`);
 
-  /** The keys that the union of the branches finds over all its pages, and the number of spans of each branch. */
-  async function readUnion(branches: readonly string[]): Promise<{ keys: string[]; spans: number[] }> {
-    const text = `SELECT _key FROM u WHERE ${branches.join(' OR ')}`;
+  function createRunner(condition: string): SelectRunner {
+    const text = `SELECT _key FROM u WHERE ${condition}`;
     const { statement } = bindQuery(text);
     if (statement.kind !== 'select') throw new Error('a SELECT');
-    const runner = new SelectRunner(planSelect(text, statement));
-    // In a large keyspace, each search of an index is cheaper than a scan.
-    const indexes = source.environment.indexes
-      .slice(0, 2)
-      .map((index) => ({ ...index, statistics: UNKNOWN }));
-    const union = runner.listAccessPaths({ rows: UNKNOWN, indexes }).find((path) => path.kind === 'union')!;
+    return new SelectRunner(planSelect(text, statement));
+  }
+
+  /** Copies of the index on `(city, age)` in a large keyspace, where each search of an index is cheaper than a scan. */
+  function withIndexes(count: number): PlanningContext {
+    const index = { ...source.environment.indexes[1], statistics: UNKNOWN };
+    return { rows: UNKNOWN, indexes: range(count).map((i) => ({ ...index, id: index.id + i })) };
+  }
+
+  function findUnion(runner: SelectRunner, indexCount: number): UnionPath {
+    return runner.listAccessPaths(withIndexes(indexCount)).find((path) => path.kind === 'union')!;
+  }
+
+  it.each([
+    ['elements after a long list', [cities(1000), ...elements].join(' AND ')],
+    [
+      'lists of elements',
+      range(8)
+        .map((i) => `ANY x IN city SATISFIES x IN (${range(300, i).join()}) END`)
+        .join(' AND '),
+    ],
+    ['long values', `${cities(1000)} AND age = '${'x'.repeat(2000)}'`],
+  ])('bounds the intervals of %s', (_, condition) => {
+    const paths = createRunner(condition).listAccessPaths(withIndexes(32));
+    const spans = paths.flatMap((path) => (path.kind === 'index' ? path.spans : []));
+    expect(spans.length).toBeGreaterThan(SPANS_MAX);
+    // The path that spends the budget is completed.
+    expect(spans.length).toBeLessThan(PLANNED_SPANS_MAX + 2 * SPANS_MAX);
+    expect(paths.filter((path) => path.kind === 'index').at(-1)?.index.id).toBeLessThan(31);
+  });
+
+  it('lets a hundred branches search all fields of an index', () => {
+    const runner = createRunner(
+      range(100)
+        .map((i) => `${cities(1, i)} AND ${ages(40)}`)
+        .join(' OR '),
+    );
+    const spans = findUnion(runner, 4).branches.map(({ path }) => path.kind === 'index' && path.spans.length);
+    expect(spans).toEqual(range(100).map(() => 40));
+  });
+
+  it('leaves a scan to the branches beyond it, and the pages still have each row once', async () => {
+    const runner = createRunner(
+      range(8)
+        .map((i) => `${cities(5, 35 - 5 * i)} AND ${ages(60)}`)
+        .join(' OR '),
+    );
+    const union = findUnion(runner, 32);
+    expect(union.branches.map(({ path }) => path.kind)).toEqual([
+      ...range(5).map(() => 'index'),
+      'keys',
+      'keys',
+      'keys',
+    ]);
     const request = { after: undefined, rowsMax: 1000, readsMax: 2000, readBytesMax: 1_000_000 };
     const keys: string[] = [];
     let resume: ResumePoint | undefined;
@@ -99,24 +148,7 @@ describe('the branches of an OR', () => {
       keys.push(...page.rows.map((row) => (JSON.parse(row.text) as { _key: string })._key));
       ({ resume } = page);
     } while (resume !== undefined);
-    return {
-      keys,
-      spans: union.branches.flatMap(({ path }) => (path.kind === 'index' ? path.spans.length : [])),
-    };
-  }
-
-  it('share the spans of an index, and search fewer fields when those are used up', async () => {
-    const { keys, spans } = await readUnion(range(40).map((i) => `${cities(5, 5 * i)} AND ${ages(60)}`));
-    expect(spans).toEqual([300, 300, 300, ...range(37).map(() => 5)]);
     const young = range(5000).filter((i) => i % 90 < 60);
     expect(keys).toEqual(young.map((i) => `${'abcd'[i % 4]}/${i}`).sort());
-  });
-
-  it('have all spans of an index that the others do not search', async () => {
-    const emails = `email IN (${range(SPANS_MAX - 10)
-      .map((i) => `'${i}'`)
-      .join()})`;
-    const { spans } = await readUnion([cities(SPANS_MAX - 10, 20), emails]);
-    expect(spans).toEqual([SPANS_MAX - 10, SPANS_MAX - 10]);
   });
 });

@@ -10,16 +10,15 @@ import type {
   PlanningContext,
   Trial,
   UnionPath,
-  UsableIndex,
   Wanted,
 } from './path-types.ts';
 import {
   ENTRY_COST,
   keySortCost,
+  PlanningBudget,
   ROW_LOOKUP_COST,
   singlePaths,
   SORT_COST,
-  SPANS_MAX,
 } from './single-paths.ts';
 import { UNKNOWN, UNKNOWN_ENTRIES } from './statistics.ts';
 
@@ -28,8 +27,6 @@ export const INTERSECTION_KEYS_MAX = 20_000;
 
 /** Maximum number of operands of an OR that get a path each: every one is planned with every index. */
 const UNION_BRANCHES_MAX = 128;
-/** The spans that a branch can search in an index after earlier branches have used up `SPANS_MAX`. */
-const BRANCH_SPANS_MIN = 8;
 
 /** Most paths of a trial, and the rows that each can read in its first round besides twice the limit. */
 const TRIED_PATHS_MAX = 3;
@@ -56,8 +53,9 @@ export function chooseAccess(
 /** All paths that find the rows of a statement. */
 export function listAccessPaths(wanted: Wanted, environment: PlanningContext): readonly AccessPath[] {
   const known = wanted.keys === undefined ? environment : withoutStatistics(environment);
-  const single = singlePaths(wanted, deriveConstraints(wanted.where), known);
-  const paths = [...single, ...intersections(wanted, single, known), ...unions(wanted, known)];
+  const budget = new PlanningBudget();
+  const single = singlePaths(wanted, deriveConstraints(wanted.where), known, budget);
+  const paths = [...single, ...intersections(wanted, single, known), ...unions(wanted, known, budget)];
   assert(
     paths.every(({ cost, wholeCost = 0, rows }) => Number.isFinite(cost + wholeCost + rows)),
     'estimates are finite',
@@ -132,18 +130,12 @@ export function listAlternatives(where: Expression | undefined): readonly (reado
   });
 }
 
-function unions(wanted: Wanted, environment: PlanningContext): readonly UnionPath[] {
-  // The spans are counted by index, so that a later page has the same ones even if another index has appeared.
-  const planned = new Map<number, number>();
-  const getSpansMax = ({ id }: UsableIndex): number =>
-    Math.max(BRANCH_SPANS_MIN, SPANS_MAX - (planned.get(id) ?? 0));
+function unions(wanted: Wanted, environment: PlanningContext, budget: PlanningBudget): readonly UnionPath[] {
   return listAlternatives(wanted.where).map((conditions, number) => {
     const branches = conditions.map((condition) => {
       // Every page reads all entries of every branch, whatever the limit is.
       const whole = { ...wanted, where: condition, orderBy: [], isInKeyOrder: false, rowsMax: undefined };
-      const paths = singlePaths(whole, deriveConstraints(condition), environment, getSpansMax);
-      for (const { index, spans } of paths.filter((path) => path.kind === 'index'))
-        planned.set(index.id, (planned.get(index.id) ?? 0) + spans.length);
+      const paths = singlePaths(whole, deriveConstraints(condition), environment, budget);
       return { condition, path: paths.reduce((best, path) => (path.cost < best.cost ? path : best)) };
     });
     const total = (of: (path: Estimated) => number): number =>

@@ -10,7 +10,7 @@ import {
 import { type KeyInterval, keySuccessor } from '@holdfast/io';
 import { type Constraints, deriveConstraints, findSpans, implies, isEmpty } from './constraints.ts';
 import { formatElementsName } from './indexed-expression.ts';
-import { singlePaths } from './single-paths.ts';
+import { PlanningBudget, singlePaths } from './single-paths.ts';
 import { UNKNOWN } from './statistics.ts';
 
 /** Most rows that a statement finds by a global or unique index. With more, it asks every range, since most of them have some. */
@@ -52,9 +52,10 @@ export function chooseGlobalPath(
     if (spans !== undefined) return { index, spans };
   }
   const wanted = { where, orderBy: [], isInKeyOrder: false, rowsMax: undefined, fields: undefined, keys };
+  const budget = new PlanningBudget();
   const paths = indexes.flatMap((index) => {
     const context = { rows: UNKNOWN, indexes: index.isUnique ? [] : [{ ...index, statistics: UNKNOWN }] };
-    return singlePaths(wanted, constraints, context).flatMap((path) => {
+    return singlePaths(wanted, constraints, context, budget).flatMap((path) => {
       // The number of the entries of other callers must not decide the plan.
       if (path.kind !== 'index' || path.among !== undefined) return [];
       const spans = toGlobalSpans(index.fields, path.spans);

@@ -39,8 +39,17 @@ export const ENTRY_COST = 0.5;
 export const SORT_COST = 0.3;
 /** Above the cost of any scan, like `disable_cost` of PostgreSQL. Costs are finite, so that no sum or product of them is NaN. */
 const PROHIBITIVE_COST = 2 ** 60;
-/** Most intervals in which one query searches an index: the values of IN on several fields multiply, also with the intervals of keys. The branches of an OR share them, and each can have eight more. */
+/** Most intervals in which one query searches an index: the values of IN on several fields multiply, also with the intervals of keys. */
 export const SPANS_MAX = 1000;
+/**
+ * Most intervals that the planner computes for one statement, over all indexes, searches for elements and branches of an OR. It then
+ * considers no further index, and may choose a scan.
+ */
+export const PLANNED_SPANS_MAX = 50_000;
+/** Each search of an index counts as this many intervals, besides those that it has. */
+const SEARCH_SPANS = 4;
+/** A long interval counts once more for each this many bytes. */
+const SPAN_BYTES = 256;
 
 /** Fewest keys of a sample from which the share of whole values in an index is estimated. */
 const CALIBRATION_KEYS_MIN = 4;
@@ -57,20 +66,39 @@ export const SORTED_ENTRIES_MAX = 100_000;
 type Unpriced<Path> = Path extends unknown ? Omit<Path, 'cost'> : never;
 
 /**
- * The path over the rows themselves, then one or more per index.
- *
- * @param getSpansMax the most spans of a path over an index
+ * What is left of {@link PLANNED_SPANS_MAX}. The work does not depend on statistics, so all pages of a statement have the same
+ * paths. A path is complete or absent: its spans never depend on the budget.
  */
+export class PlanningBudget {
+  #spansLeft = PLANNED_SPANS_MAX;
+
+  get isSpent(): boolean {
+    return this.#spansLeft <= 0;
+  }
+
+  chargeSearch(): void {
+    this.#spansLeft -= SEARCH_SPANS;
+  }
+
+  charge(spans: readonly KeyInterval[]): void {
+    for (const { start } of spans) this.#spansLeft -= 1 + Math.floor(start.length / SPAN_BYTES);
+  }
+}
+
+/** The path over the rows themselves, then one or more per index, while the budget lasts. */
 export function singlePaths(
   wanted: Wanted,
   found: Constraints,
   { rows, indexes }: PlanningContext,
-  getSpansMax: (index: UsableIndex) => number = () => SPANS_MAX,
+  budget = new PlanningBudget(),
 ): readonly (KeyPath | IndexPath)[] {
   const constraints = wanted.keys === undefined ? found : inKeys(found, wanted.keys);
   const keys = keyPath(wanted, constraints, rows);
-  const usable = keys.spans.length === 0 ? [] : indexes.filter(({ where }) => implies(constraints, where));
-  const search = usable.length === 0 ? undefined : prepareSearch(wanted, constraints, getSpansMax);
+  const usable =
+    keys.spans.length === 0 || budget.isSpent
+      ? []
+      : indexes.filter(({ where }) => implies(constraints, where));
+  const search = usable.length === 0 ? undefined : prepareSearch(wanted, constraints, budget);
   const paths = [keys, ...usable.flatMap((index) => indexPaths(wanted, search as Search, index, rows.count))];
   // Every path finds all rows of the result, so the smallest estimate is an upper bound for their number.
   const resultRows = paths.reduce((least, path) => Math.min(least, path.rows), keys.rows);
@@ -142,7 +170,7 @@ interface Search {
   readonly cases: readonly Constraints[];
   /** Those of each conjunct. Different elements of an array can satisfy them, so a path can search for one of them only. */
   readonly elements: readonly Constraints['elements'][];
-  readonly getSpansMax: (index: UsableIndex) => number;
+  readonly budget: PlanningBudget;
 }
 
 /** The field of an index whose elements are searched, and their values. */
@@ -152,17 +180,13 @@ interface ElementSearch {
   readonly number: number;
 }
 
-function prepareSearch(
-  { where }: Wanted,
-  constraints: Constraints,
-  getSpansMax: Search['getSpansMax'],
-): Search {
+function prepareSearch({ where }: Wanted, constraints: Constraints, budget: PlanningBudget): Search {
   const conjuncts = constraints.elements.size === 0 ? [] : listConjuncts(where);
   return {
     constraints,
     cases: listCases(where, constraints),
     elements: conjuncts.map((conjunct) => deriveConstraints(conjunct).elements),
-    getSpansMax,
+    budget,
   };
 }
 
@@ -184,7 +208,9 @@ function indexPaths(
         number,
       }));
   });
-  return [undefined, ...elements].map((element) => indexPath(wanted, search, index, element, rowCount));
+  return [undefined, ...elements].flatMap((element) =>
+    search.budget.isSpent ? [] : indexPath(wanted, search, index, element, rowCount),
+  );
 }
 
 /** The entries of an index that rows with some constraints can have. */
@@ -203,11 +229,13 @@ function findEntries(
   constraints: Constraints,
   element: ElementSearch | undefined,
   spansMax: number,
+  budget: PlanningBudget,
 ): Entries {
   let prefixes = [
     Uint8Array.of(element === undefined ? VALUE_SPACE : elementSpace(element.field)),
   ] as Uint8Array[];
   const levels = [prefixes];
+  budget.chargeSearch();
   for (const [field, expression] of fields.entries()) {
     const { descending } = expression;
     const isElement = field === element?.field;
@@ -219,6 +247,7 @@ function findEntries(
       spans.push(
         ...prefixes.map((prefix) => entriesWithPrefix(concatBytes([prefix, furtherElements(descending)]))),
       );
+    budget.charge(spans);
     if (!constraint.every(isOneValue)) return { spans, searchedFields: field + 1, levels, hasKeys: false };
     prefixes = spans.map(({ start }) => start);
     levels.push(prefixes);
@@ -227,20 +256,26 @@ function findEntries(
   const spans = prefixes.map(entriesWithPrefix);
   const inside =
     equalFields === fields.length ? rangesInKeys(spans, constraints.keys, fields, spansMax) : undefined;
+  budget.charge(inside ?? []);
   return { spans: inside ?? spans, searchedFields: equalFields, levels, hasKeys: inside !== undefined };
 }
 
 /** @param element undefined = whole values are searched */
 function indexPath(
   wanted: Wanted,
-  { constraints, cases, getSpansMax }: Search,
+  { constraints, cases, budget }: Search,
   index: UsableIndex,
   element: ElementSearch | undefined,
   rowCount: number,
 ): Unpriced<IndexPath> {
   const { fields } = index;
-  const spansMax = getSpansMax(index);
-  const { levels, searchedFields, hasKeys, ...all } = findEntries(fields, constraints, element, spansMax);
+  const { levels, searchedFields, hasKeys, ...all } = findEntries(
+    fields,
+    constraints,
+    element,
+    SPANS_MAX,
+    budget,
+  );
   const equalFields = levels.length - 1;
   let spans: readonly KeyInterval[] = all.spans.toSorted((a, b) => compareBytes(a.start, b.start));
   const statistics = calibrate(index, rowCount);
@@ -249,7 +284,9 @@ function indexPath(
   if (element === undefined && index.where === undefined && searchedFields === 0)
     entries = Math.max(entries, rowCount);
   if (cases.length !== 1 || cases[0] !== constraints) {
-    const ofCases = cases.flatMap((one) => findEntries(fields, one, element, spansMax / cases.length).spans);
+    const ofCases = cases.flatMap(
+      (one) => findEntries(fields, one, element, SPANS_MAX / cases.length, budget).spans,
+    );
     const inCases = joinSpans(ofCases);
     const narrowed = intersectSpanLists(spans, inCases);
     if (!isSameEntries(narrowed, joinSpans(spans))) {

@@ -115,7 +115,11 @@ it.each(['SIGKILL', 'SIGTERM'] as const)(
 it('a job with a first key changes that row and the later ones', async () => {
   await fill('f');
   const from = `from=base64url:${Buffer.from('k5').toString('base64url')}`;
-  const start = (query: string) => startCli(['job', 'start', 'statement', `query=${query}`, from]).ended;
+  const start = (query: string, first = from) =>
+    startCli(['job', 'start', 'statement', `query=${query}`, first]).ended;
+  expect(await start('UPDATE f SET n = n + 1 WHERE TRUE', from.slice(0, -1))).toMatchObject({
+    out: expect.stringContaining('may have been cut short') as string,
+  });
   expect(await start('UPDATE f SET n = n + 1 WHERE TRUE LIMIT 1')).toMatchObject({
     out: expect.stringContaining('can run in batches') as string,
   });

@@ -1,4 +1,4 @@
-import { type Clock, type Random, sleep } from '@holdfast/io';
+import { base64Url, type Clock, fromBase64, type Random, sleep } from '@holdfast/io';
 import { BATCH_KEYS_MAX, type BatchProgress, checkChange, runInBatches } from '@holdfast/migrate';
 import { badRequest, HoldfastError, KEY_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
@@ -7,6 +7,12 @@ import type { JobKind } from './job-kind.ts';
 const QUERY_CHARS_MAX = 16_384;
 /** More than the encoding of the longest key. */
 const FROM_CHARS_MAX = 2 * KEY_BYTES_MAX;
+
+/** The decoder ignores a partial last byte, so a job would begin at an earlier key, and change rows twice. */
+function isWholeEncoding(from: string): boolean {
+  const text = from.slice(from.indexOf(':') + 1);
+  return base64Url(fromBase64(text)) === text;
+}
 
 const parameters = z.strictObject({
   query: z
@@ -24,6 +30,7 @@ const parameters = z.strictObject({
     .string()
     .max(FROM_CHARS_MAX)
     .regex(/^base64url:[\w-]+$/)
+    .refine(isWholeEncoding, 'is not base64url without padding, and may have been cut short')
     .optional()
     .describe('The first key to cover, as base64url:…. A restore prints it for a job that it has ended.'),
   keyspace: z.string().optional().describe('Set by the cluster: the keyspace that the statement changes.'),

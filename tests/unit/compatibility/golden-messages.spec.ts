@@ -9,7 +9,7 @@ import { SAMPLE_FRAMES } from '../../../libs/base/wire/testdata/sample-frames.ts
 import { decodeFrame, FRAMES, NUMBERS, PAYLOADS, QUERIES, type Sample } from './sample-messages.ts';
 
 interface Golden {
-  readonly numbers: object;
+  readonly numbers: Readonly<Record<string, object>>;
   /** Hexadecimal bytes by the name of their sample. */
   readonly messages: Readonly<Record<string, string>>;
 }
@@ -26,7 +26,9 @@ if (process.env['UPDATE'] === '1') {
   const file = fileOf(PROTOCOL_VERSION_MAX);
   const old = existsSync(file) ? readGolden(PROTOCOL_VERSION_MAX) : undefined;
   const golden: Golden = {
-    numbers: { ...NUMBERS, ...old?.numbers },
+    numbers: Object.fromEntries(
+      Object.entries(NUMBERS).map(([name, members]) => [name, { ...members, ...old?.numbers[name] }]),
+    ),
     messages: { ...written, ...old?.messages },
   };
   writeFileSync(file, `${JSON.stringify(golden, undefined, 2)}\n`);
@@ -46,6 +48,10 @@ for (let version = PROTOCOL_VERSION_MIN; version <= PROTOCOL_VERSION_MAX; versio
     });
   });
 }
+
+it('has recorded the number of every kind and flag', () => {
+  expect(readGolden(PROTOCOL_VERSION_MAX).numbers).toEqual(NUMBERS);
+});
 
 it('writes every message as it was recorded', () => {
   const { messages } = readGolden(PROTOCOL_VERSION_MAX);

@@ -10,7 +10,7 @@ COPY . .
 RUN npm ci --ignore-scripts --no-audit --no-fund && node infra/docker/assemble.ts /out
 
 FROM ${RUNTIME_IMAGE} AS server
-ARG VERSION=0.1.0
+ARG VERSION=0.2.0
 ARG REVISION=unknown
 LABEL org.opencontainers.image.title="Holdfast" \
   org.opencontainers.image.description="A distributed, fault-tolerant key-value store for plain HTTP and JSON" \

@@ -8,10 +8,10 @@ metadata:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
     app.kubernetes.io/component: data-node
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: holdfast
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.1.0
+    helm.sh/chart: holdfast-0.2.0
 spec:
   podSelector:
     matchLabels:
@@ -42,10 +42,10 @@ metadata:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
     app.kubernetes.io/component: admin
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: holdfast
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.1.0
+    helm.sh/chart: holdfast-0.2.0
 spec:
   podSelector:
     matchLabels:
@@ -79,10 +79,10 @@ metadata:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
     app.kubernetes.io/component: data-node
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: holdfast
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.1.0
+    helm.sh/chart: holdfast-0.2.0
 spec:
   maxUnavailable: 1
   selector:
@@ -100,10 +100,10 @@ metadata:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: holdfast
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.1.0
+    helm.sh/chart: holdfast-0.2.0
 spec:
   maxUnavailable: 1
   selector:
@@ -121,10 +121,10 @@ metadata:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
     app.kubernetes.io/component: admin
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: holdfast
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.1.0
+    helm.sh/chart: holdfast-0.2.0
 
 ---
 # Source: holdfast/templates/data-node.yaml
@@ -136,10 +136,10 @@ metadata:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
     app.kubernetes.io/component: data-node
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: holdfast
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.1.0
+    helm.sh/chart: holdfast-0.2.0
 ---
 # Source: holdfast/templates/gateway.yaml
 apiVersion: v1
@@ -150,10 +150,10 @@ metadata:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: holdfast
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.1.0
+    helm.sh/chart: holdfast-0.2.0
 
 ---
 # Source: holdfast/templates/data-node.yaml
@@ -166,10 +166,10 @@ metadata:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
     app.kubernetes.io/component: data-node
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: holdfast
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.1.0
+    helm.sh/chart: holdfast-0.2.0
 rules:
   - apiGroups: [apps]
     resources: [statefulsets/scale]
@@ -185,10 +185,10 @@ metadata:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
     app.kubernetes.io/component: data-node
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: holdfast
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.1.0
+    helm.sh/chart: holdfast-0.2.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -208,10 +208,10 @@ metadata:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
     app.kubernetes.io/component: admin
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: holdfast
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.1.0
+    helm.sh/chart: holdfast-0.2.0
 spec:
   selector:
     app.kubernetes.io/name: holdfast
@@ -230,10 +230,10 @@ metadata:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
     app.kubernetes.io/component: data-node
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: holdfast
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.1.0
+    helm.sh/chart: holdfast-0.2.0
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -254,10 +254,10 @@ metadata:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: holdfast
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.1.0
+    helm.sh/chart: holdfast-0.2.0
 spec:
   type: ClusterIP
   selector:
@@ -276,10 +276,10 @@ metadata:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
     app.kubernetes.io/component: admin
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: holdfast
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.1.0
+    helm.sh/chart: holdfast-0.2.0
 spec:
   replicas: 1
   selector:
@@ -328,7 +328,7 @@ spec:
               app.kubernetes.io/component: admin
       containers:
         - name: admin
-          image: ghcr.io/holdfast/admin:0.1.0
+          image: ghcr.io/holdfast/admin:0.2.0
           imagePullPolicy: IfNotPresent
           ports:
             - { name: https, containerPort: 7800 }
@@ -433,10 +433,10 @@ metadata:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
     app.kubernetes.io/component: gateway
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: holdfast
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.1.0
+    helm.sh/chart: holdfast-0.2.0
 spec:
   replicas: 2
   strategy:
@@ -489,7 +489,7 @@ spec:
               app.kubernetes.io/component: gateway
       containers:
         - name: gateway
-          image: ghcr.io/holdfast/gateway:0.1.0
+          image: ghcr.io/holdfast/gateway:0.2.0
           imagePullPolicy: IfNotPresent
           ports:
             - { name: https, containerPort: 7700 }
@@ -598,10 +598,10 @@ metadata:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
     app.kubernetes.io/component: data-node
-    app.kubernetes.io/version: "0.1.0"
+    app.kubernetes.io/version: "0.2.0"
     app.kubernetes.io/part-of: holdfast
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.1.0
+    helm.sh/chart: holdfast-0.2.0
 spec:
   replicas: 3
   serviceName: holdfast-nodes
@@ -665,7 +665,7 @@ spec:
               app.kubernetes.io/component: data-node
       containers:
         - name: data-node
-          image: ghcr.io/holdfast/data-node:0.1.0
+          image: ghcr.io/holdfast/data-node:0.2.0
           imagePullPolicy: IfNotPresent
           args: [pod]
           ports:

@@ -2,8 +2,8 @@ apiVersion: v2
 name: holdfast
 description: A distributed, fault-tolerant key-value store for plain HTTP and JSON
 type: application
-version: 0.1.0
-appVersion: 0.1.0
+version: 0.2.0
+appVersion: 0.2.0
 kubeVersion: '>=1.29.0-0'
 keywords: [database, key-value, raft]
 annotations:

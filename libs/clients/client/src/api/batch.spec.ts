@@ -1,10 +1,9 @@
 import { HoldfastError } from '@holdfast/wire';
-import { describe, expect, expectTypeOf, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { FakeCluster } from '../../testing/fake-cluster.ts';
 import { get } from '../../testing/ops.ts';
 import { BatchError } from './batch-error.ts';
 import { text } from './codec.ts';
-import type { Item, SwapResult, Written } from './results.ts';
 
 describe('Batch', () => {
   it('sends one frame per leader and gives typed results in order', async () => {
@@ -24,9 +23,6 @@ describe('Batch', () => {
       .get(users, 'z');
     expect(batch.length).toBe(6);
     const results = await cluster.clock.settle(batch.send());
-    expectTypeOf(results).toEqualTypeOf<
-      [Written, Written, Written, SwapResult, SwapResult, Item<{ name: string }> | undefined]
-    >();
     expect(results[0].revision).toBeGreaterThan(0);
     expect(results[2].existed).toBe(false);
     expect(results[3].swapped).toBe(true);

@@ -1,11 +1,14 @@
 /** The compiler checks these expectations: `tsc -b` fails if one does not hold. */
 import { expectTypeOf, it } from 'vitest';
 import type { Atomic, AtomicSteps } from './atomic.ts';
+import type { Batch } from './batch.ts';
 import type { FeedEvent, FeedValue } from './coordination/feeds.ts';
 import type { Queue } from './coordination/queue.ts';
 import type { Transaction } from './interaction.ts';
+import type { Keyspace } from './keyspace.ts';
 import type { CompareOptions, PerCall } from './options.ts';
 import type { MergePatch } from './patch.ts';
+import type { Item, SwapResult, Written } from './results.ts';
 import type { TransactionKeys } from './transaction-keys.ts';
 
 interface Visit {
@@ -60,4 +63,17 @@ it('requires exactly one condition of a compareAndSet', () => {
   expectTypeOf<{ ifRevision: 1 } | { ifAbsent: true }>().toExtend<PerCall<CompareOptions>>();
   expectTypeOf<{ ttlMs: 1 }>().not.toExtend<PerCall<CompareOptions>>();
   expectTypeOf<{ ifRevision: 1; ifAbsent: true }>().not.toExtend<PerCall<CompareOptions>>();
+});
+
+it('gives a batch one typed result for each of its operations', () => {
+  const send = (batch: Batch, visits: Keyspace<Visit>, visit: Visit) =>
+    batch
+      .set(visits, 'a', visit)
+      .delete(visits, 'b')
+      .compareAndSet(visits, 'c', visit, { ifAbsent: true })
+      .get(visits, 'd')
+      .send();
+  expectTypeOf(send).returns.resolves.toEqualTypeOf<
+    [Written, Written, SwapResult, Item<Visit> | undefined]
+  >();
 });

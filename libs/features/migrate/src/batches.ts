@@ -1,6 +1,7 @@
 import { StatementError } from '@holdfast/client';
 import { base64Url, EMPTY_BYTES, formatKey, fromBase64, fullJitterMs, type Random } from '@holdfast/io';
 import {
+  type ChangedRows,
   type ChangeOutline,
   outlineChange,
   QueryError,
@@ -219,11 +220,8 @@ function explainExcess(
 /** Runs the statement for an interval of keys, as the only one of a transaction. @throws HoldfastError, also if a row fails */
 async function evaluate<T>(run: BatchRun<T>, state: TransactionState): Promise<TransactionEffects> {
   const { client, text, parameters } = run;
-  const { changes, transaction } = await client.statements.page({ text, parameters, transaction: state });
-  if (changes === undefined || transaction === undefined)
-    throw new HoldfastError('HF_UNSUPPORTED', {
-      detail: 'the gateway does not run statements inside transactions',
-    });
+  const page = await client.statements.page({ text, parameters, transaction: state });
+  const { changes, transaction } = page as { changes: ChangedRows; transaction: TransactionEffects };
   const failure = changes.failures.at(0);
   if (failure !== undefined) {
     const detail = `the row ${failure.key}: ${failure.detail}`;

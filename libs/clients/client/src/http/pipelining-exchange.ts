@@ -279,7 +279,7 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   }
 }
 
-/** Whether a pipeline has had no effect, for a reason that need not apply to its calls: a rule of a proxy, or an older gateway. */
+/** Whether a pipeline has had no effect, for a reason that need not apply to its calls, such as a rule of a proxy. */
 function isRefusal(answer: HttpAnswer): boolean {
   const { status } = answer;
   const isOfGateway = answer.header('content-type') === 'application/problem+json';

@@ -15,12 +15,11 @@ type Attempt = Pick<RestCall<Operation>, 'request' | 'maybeApplied'>;
 const KINDS: ReadonlySet<OpKind> = new Set<OpKind>([OpKind.get, OpKind.put, OpKind.delete, OpKind.increment]);
 /** Upper bound for the names and numbers of an operation in JSON, in bytes. */
 const MEMBERS_BYTES = 256;
-/** Rejections of a whole batch that need not hold for its operations: one is invalid, a proxy has a limit, the gateway is older. */
+/** Rejections of a whole batch that need not hold for its operations: one is invalid, or a proxy has a limit. */
 const OF_THE_BATCH: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
   'HF_BAD_REQUEST',
   'HF_BATCH_TOO_LARGE',
   'HF_VALUE_TOO_LARGE',
-  'HF_NOT_FOUND',
 ]);
 /** Reads whose values a batch cannot return. */
 const OF_THE_RESPONSE: ReadonlySet<ErrorCode> = new Set<ErrorCode>([

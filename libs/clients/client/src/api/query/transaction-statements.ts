@@ -6,10 +6,11 @@ import {
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
+  type TransactionEffects,
   type TransactionState,
 } from '@holdfast/query';
 import type { RequestedStep } from '@holdfast/transport';
-import { badRequest, HoldfastError, keyBehind } from '@holdfast/wire';
+import { HoldfastError, keyBehind } from '@holdfast/wire';
 import type { Attempt, ReadInterval, StatementRead } from '../attempt.ts';
 import type { PendingWrites } from '../pending-writes.ts';
 import { selectWrites } from './list-pages.ts';
@@ -283,10 +284,7 @@ export class TransactionStatements {
   /** Adds the checks of a page to the attempt. @param listWrites undefined if no later attempt may reuse the page */
   #accept(request: StatementRequest, page: StatementPage, listWrites: ListWrites | undefined): StatementPage {
     const attempt = this.#attempt;
-    const { transaction: effects } = page;
-    if (effects === undefined)
-      return attempt.abort(badRequest('the gateway does not run statements inside transactions'));
-    const { checks, scope } = effects;
+    const { checks, scope } = page.transaction as TransactionEffects;
     const isWhole = listWrites !== undefined && request.cursor === undefined && page.cursor === undefined;
     const whole = isWhole && page.rows.length <= KEPT_ROWS_MAX ? { page, listWrites } : undefined;
     if (checks.length > 0)

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs';
 import { Command } from 'commander';
 import { commandGroups } from './command-groups.ts';
 import type { Output } from './output.ts';
+import { explainRemovedOption } from './removed-options.ts';
 
 const { version } = JSON.parse(readFileSync(new URL('../package.json', import.meta.url), 'utf8')) as {
   readonly version: string;
@@ -28,6 +29,7 @@ export async function createProgram(output: Output, name?: string): Promise<Comm
     .configureOutput({
       writeOut: (text) => output.line(text.trimEnd()),
       writeErr: (text) => output.note(text.trimEnd()),
+      outputError: (text, write) => write(explainRemovedOption(name, text)),
     })
     .addHelpText('after', EXIT_CODES);
   for (const add of await Promise.all(commandGroups(name).map((load) => load()))) add(program, output);

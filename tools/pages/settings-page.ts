@@ -31,21 +31,29 @@ const POD = `\`holdfast pod\` is a data node in a pod of a StatefulSet ([Kuberne
 these settings in place of \`HOLDFAST_NODE_ID\`, \`HOLDFAST_ADDRESS\`, \`HOLDFAST_MEMBERS\` and \`HOLDFAST_JOIN\`. The others are those of a data node.
 `;
 
-/** \`docs/settings.md\`: every setting of every app, as its schema has it. */
-export function settingsPage(): string {
-  return [
-    HEAD,
-    ...section('Gateway', gateway),
-    ...section('Data node', dataNode),
-    ...section('Data node in a pod', z.object(podOnlySettings), POD),
-    ...section('Admin', admin),
-  ].join('\n');
+interface Section {
+  readonly title: string;
+  readonly schema: z.ZodObject;
+  readonly introduction?: readonly string[];
 }
 
-function section(title: string, { shape }: z.ZodObject, ...introduction: readonly string[]): string[] {
+/** All settings of all processes. */
+export const SETTING_SECTIONS: readonly Section[] = [
+  { title: 'Gateway', schema: gateway },
+  { title: 'Data node', schema: dataNode },
+  { title: 'Data node in a pod', schema: z.object(podOnlySettings), introduction: [POD] },
+  { title: 'Admin', schema: admin },
+];
+
+/** `docs/settings.md`: every setting of every app, as its schema has it. */
+export function settingsPage(): string {
+  return [HEAD, ...SETTING_SECTIONS.flatMap(section)].join('\n');
+}
+
+function section({ title, schema: { shape }, introduction = [] }: Section): string[] {
   const rows = Object.entries(shape).map(
     ([key, field]) =>
-      `| \`${variableName(key)}\` | ${defaultTtl(field as z.ZodType)} | ${(field as z.ZodType).description ?? ''} |`,
+      `| \`${variableName(key)}\` | ${formatDefault(field as z.ZodType)} | ${(field as z.ZodType).description ?? ''} |`,
   );
   return [
     `## ${title}`,
@@ -58,7 +66,7 @@ function section(title: string, { shape }: z.ZodObject, ...introduction: readonl
   ];
 }
 
-function defaultTtl(field: z.ZodType): string {
+export function formatDefault(field: z.ZodType): string {
   const { success, data } = field.safeParse(undefined);
   if (!success) return 'required';
   if (data === undefined) return 'none';

@@ -4,30 +4,32 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import { gunzipSync, gzipSync } from 'node:zlib';
+import { gunzipSync } from 'node:zlib';
 import { describe, expect, it, onTestFinished } from 'vitest';
 import { adminDocument } from '../../../apps/admin/src/openapi/admin-document.ts';
 import { apiDocument } from '../../../apps/gateway/src/rest/openapi/api-document.ts';
+import { RELEASES } from '../../../tools/release/releases.ts';
+import { type Break, findUnannounced } from '../../../tools/release/upgrade-steps.ts';
+import { ROOT } from '../../../tools/root.ts';
 import { isInstalled } from '../../framework/is-installed.ts';
 import { skipIf } from '../../framework/skip-if.ts';
-import { baselinePath, shouldRecord, VERSION, VERSIONS } from './baselines.ts';
 
+const CHANGELOG = readFileSync(join(ROOT, 'CHANGELOG.md'), 'utf8');
 const GATEWAY = 'openapi-gateway.json.gz';
 const DOCUMENTS = Object.entries({
-  [GATEWAY]: apiDocument(VERSION),
-  'openapi-admin.json.gz': adminDocument(VERSION),
+  [GATEWAY]: apiDocument('next'),
+  'openapi-admin.json.gz': adminDocument('next'),
 });
-for (const [name, document] of DOCUMENTS)
-  if (shouldRecord(name)) writeFileSync(baselinePath(VERSION, name), gzipSync(JSON.stringify(document)));
 
 type Node = Record<string, unknown>;
 
 function readBaseline(version: string, name: string): Node {
-  return JSON.parse(gunzipSync(readFileSync(baselinePath(version, name))).toString()) as Node;
+  const path = join(import.meta.dirname, 'testdata', version, name);
+  return JSON.parse(gunzipSync(readFileSync(path)).toString()) as Node;
 }
 
-/** Returns a line for each change that oasdiff rates as an error or a warning. */
-async function findBreakingChanges(before: object, after: object): Promise<string[]> {
+/** The changes that oasdiff rates as errors or warnings. A step names one by its operation, or a removed error by its code. */
+async function findBreakingChanges(before: object, after: object): Promise<Break[]> {
   const cwd = mkdtempSync(join(tmpdir(), 'holdfast-openapi-'));
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   writeFileSync(join(cwd, 'before.json'), JSON.stringify(before));
@@ -36,7 +38,10 @@ async function findBreakingChanges(before: object, after: object): Promise<strin
   const args = ['breaking', 'before.json', 'after.json', '--format=json', `--severity-levels=${levels}`];
   const { stdout } = await promisify(execFile)('oasdiff', args, { cwd, maxBuffer: 2 ** 26 });
   const changes = JSON.parse(stdout) as { id: string; operation: string; path: string; text: string }[];
-  return changes.map(({ id, operation, path, text }) => `${id}: ${operation} ${path}: ${text}`);
+  return changes.map(({ id, operation, path, text }) => ({
+    name: /\bHF_[A-Z_]+/.exec(text)?.[0] ?? `${operation} ${path}`,
+    change: `${id}: ${text}`,
+  }));
 }
 
 /**
@@ -44,7 +49,7 @@ async function findBreakingChanges(before: object, after: object): Promise<strin
  * @param place names that are separated by spaces. An element of an array is found by its `name` or its value, or else appended.
  * @param value `undefined` removes what is there
  */
-function plant(place: string, value: unknown): Promise<string[]> {
+function plant(place: string, value: unknown): Promise<Break[]> {
   const before = readBaseline('0.1.0', GATEWAY);
   const after = structuredClone(before);
   let parent: Node = { after };
@@ -73,9 +78,10 @@ const RESPONSE = 'paths /v1/keyspaces/{name} get responses 200 content applicati
 const CODES = 'components schemas Problem properties code enum';
 
 describe('the HTTP API', skipIf(!isInstalled('oasdiff'), 'needs oasdiff'), () => {
-  describe.each(VERSIONS)('is compatible with version %s', (version) => {
+  describe.each(RELEASES)('breaks only what the changelog names since $version', ({ version }) => {
     it.each(DOCUMENTS)('%s', async (name, document) => {
-      expect(await findBreakingChanges(readBaseline(version, name), document)).toEqual([]);
+      const breaks = await findBreakingChanges(readBaseline(version, name), document);
+      expect(findUnannounced(breaks, CHANGELOG, version)).toEqual([]);
     });
   });
 
@@ -96,7 +102,15 @@ describe('the HTTP API', skipIf(!isInstalled('oasdiff'), 'needs oasdiff'), () =>
     ['response-property-type-changed', `${RESPONSE} properties name type`, 'integer'],
     ['response-property-enum-value-removed', `${CODES} HF_CONFLICT`, undefined],
   ])('reports a planted change as %s', async (rule, place, value) => {
-    expect((await plant(place, value)).map((line) => line.split(':')[0])).toContain(rule);
+    expect((await plant(place, value)).map(({ change }) => change.split(':')[0])).toContain(rule);
+  });
+
+  it('accepts a planted change once an upgrade step names its operation', async () => {
+    const breaks = await plant(`${LIST} parameters prefix`, undefined);
+    const withStep = (step: string): string[] =>
+      findUnannounced(breaks, `## 0.2.0\n### Upgrade steps\n- ${step}\n## 0.1.0\n`, '0.1.0');
+    expect(withStep('Do not send `prefix` to `GET /v1/keyspaces`.')).toHaveLength(1);
+    expect(withStep('Do not send `prefix` to `GET /v1/keyspaces/{keyspace}/keys`.')).toEqual([]);
   });
 
   it.each([

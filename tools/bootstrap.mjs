@@ -5,14 +5,14 @@
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { BROUGHT_NODE, continueAs, isOlder, NODE_OLDEST } from './node/project-node.mjs';
+import { bringNode, continueAs, isOlder, NODE_OLDEST, npm, TYPESCRIPT_FLAGS } from './node/project-node.mjs';
 
 /** Older ones lack `node:ffi`, with which data nodes read files faster. `npm start` installs the project's own then. */
 const NODE_FAST = [26, 0, 0];
-/** The workspaces that `npm start` needs. With their dependencies, they are a quarter of all. */
+/** The workspaces that the bundles of the servers are made from. */
 const SERVERS = [
   'apps/admin',
   'apps/admin/web',
@@ -23,19 +23,18 @@ const SERVERS = [
   'libs/server/launcher',
   'tools/bundle',
 ];
+/** The root has the libraries that the servers load for S3, traces and BullMQ, which packing does not need. */
+const ROOT_WORKSPACE = '.';
+/** Those that `npm start` needs. With their dependencies, they are a quarter of all. */
+const START = [...SERVERS, ROOT_WORKSPACE];
 /** Those that `npm run package -- client` needs. */
-const CLIENT = [
-  'libs/clients/client',
-  'libs/clients/adapters',
-  'libs/clients/nest',
-  'libs/features/migrate',
-  'tools/pack',
-];
+const CLIENT = ['libs/clients/client', 'libs/clients/nest', 'libs/features/migrate', 'tools/pack'];
 /** Those that `npm run package -- --install` needs. */
 const PROJECT = [...SERVERS, ...CLIENT, 'libs/testing/testing'];
-/** Only compilers, editors and the bundler of declarations read these. */
-const UNUSED = ['@typescript/old'];
+/** npm installs it as an optional peer, but only editors and linters read it. */
+const UNUSED = '@typescript/old';
 const root = dirname(dirname(fileURLToPath(import.meta.url)));
+const IN_ROOT = { cwd: root, stdio: 'inherit' };
 const modules = join(root, 'node_modules');
 const bin = join(modules, '.bin');
 /** npm's record of what is installed. */
@@ -52,7 +51,7 @@ const commands = {
   },
   test: (args) => run('tools/stages/main.ts', args),
   build,
-  package: (args) => run('packages/pack-all.ts', args),
+  package: (args) => run('packages/main.ts', args, node === process.execPath ? TYPESCRIPT_FLAGS : []),
   run: (args) => run('tools/run.ts', args),
   /** For scripts that need more than `npm start` installs. */
   install: () => undefined,
@@ -62,19 +61,29 @@ const [name, ...rest] = process.argv.slice(2);
 if (!Object.hasOwn(commands, name ?? '')) {
   fail(`usage: node tools/bootstrap.mjs ${Object.keys(commands).join('|')} [arguments]`);
 }
-if (name === 'start') installPart(SERVERS);
-else if (name === 'package' && rest.join() === 'client') installPart(CLIENT);
-else if (name === 'package' && rest[0] === '--install') installPart(PROJECT);
+const packedPart = name === 'package' ? findPackedPart(rest) : undefined;
+// After the first start, npm runs this file with the project's own Node.js, which a new installation must not remove.
+const keptNode = process.execPath.startsWith(modules) ? ['tools/node'] : [];
+// Some platforms have no package with Node.js. So the record counts, and not what the workspace has brought.
+if (name === 'start')
+  installPart([...START, ...(isOlder(process.version, NODE_FAST) ? ['tools/node'] : keptNode)]);
+else if (packedPart !== undefined) installPart([...packedPart, ...keptNode]);
 else install();
-const node = projectNode();
+const node = packedPart === undefined ? projectNode() : process.execPath;
 commands[name](rest);
+
+/** The workspaces for these arguments of `npm run package`, which any Node.js packs; undefined if it needs everything. */
+function findPackedPart(args) {
+  if (args.join() === 'client') return CLIENT;
+  return args[0] === '--install' || args.join() === 'server' ? PROJECT : undefined;
+}
 
 /** Installs exactly the lockfile, unless what is installed already agrees with it. */
 function install() {
   // `npm ci` begins by removing everything, which a running cluster and the user's shell may be using.
   if (existsSync(partRecord) && !installed()) {
     console.log('adding the remaining dependencies of the lockfile');
-    npm(['install', '--no-save', '--no-audit', '--no-fund', '--loglevel=error'], root);
+    npm(['install', '--no-save', '--no-audit', '--no-fund', '--loglevel=error'], IN_ROOT);
   }
   if (!installed()) installWith(['ci']);
   // It stays when `npm install` has added the rest.
@@ -82,7 +91,7 @@ function install() {
 }
 
 /** Installs the part of the lockfile that these workspaces need, unless that or everything is there. */
-function installPart(needed) {
+function installPart(workspaces) {
   // Tools for development that were installed stay so when the lockfile changes.
   if (existsSync(installedRecord) && !existsSync(partRecord)) {
     install();
@@ -91,39 +100,28 @@ function installPart(needed) {
   const lock = createHash('sha256')
     .update(readFileSync(join(root, 'package-lock.json')))
     .digest('hex');
-  // Some platforms have no package with Node.js. So the record counts, and not what the workspace has brought.
-  // After the first start, npm runs this file with the project's own Node.js, which a new installation must not remove.
-  const needsNode = isOlder(process.version, NODE_FAST) || process.execPath.startsWith(modules);
-  const workspaces = needsNode ? [...needed, 'tools/node'] : needed;
   const [recorded, ...present] = existsSync(partRecord) ? readFileSync(partRecord, 'utf8').split('\n') : [];
   const kept = recorded === lock ? present : [];
   if (workspaces.every((path) => kept.includes(path)) || installed()) return;
   const all = [...new Set([...kept, ...workspaces])];
   // Another part may be in use, by a running cluster for example, and `npm ci` would remove it first.
   const command = kept.length === 0 ? ['ci'] : ['install', '--no-save'];
-  installWith([...command, '--omit=dev', ...all.flatMap((path) => ['-w', path])]);
-  if (!all.includes('tools/pack'))
-    for (const path of UNUSED) rmSync(join(modules, path), { recursive: true, force: true });
+  const selection = all.flatMap((path) =>
+    path === ROOT_WORKSPACE ? ['--include-workspace-root'] : ['-w', path],
+  );
+  installWith([...command, '--omit=dev', ...selection]);
+  rmSync(join(modules, UNUSED), { recursive: true, force: true });
   writeFileSync(partRecord, [lock, ...all].join('\n'));
 }
 
 function installWith(args) {
   console.log('installing dependencies from the lockfile');
-  const { status, error } = npm([...args, '--no-audit', '--no-fund', '--loglevel=error'], root);
+  const { status, error } = npm([...args, '--no-audit', '--no-fund', '--loglevel=error'], IN_ROOT);
   if (status !== 0) fail(`npm ${args[0]} failed${error ? `: ${error.message}` : ''}`);
   // The headers of Node.js are a third of it, and for compilers of add-ons.
   for (const name of readdirSync(modules))
     if (/^node-(bin-)?(darwin|linux)-/.test(name))
       rmSync(join(modules, name, 'include'), { recursive: true, force: true });
-}
-
-function npm(args, cwd) {
-  // npm's own entry when npm started us: it is certain to exist and to be the version the user chose.
-  const entry = process.env.npm_execpath;
-  const options = { cwd, stdio: 'inherit' };
-  return entry?.endsWith('.js')
-    ? spawnSync(process.execPath, [entry, ...args], options)
-    : spawnSync('npm', args, options);
 }
 
 /** True when npm's record of the installed tree holds the packages of the lockfile: no more, no fewer, no other. */
@@ -152,8 +150,13 @@ function samePackage(a, b) {
 /** The Node that the lockfile names, else the one that runs this script, else one that is installed for the purpose. */
 function projectNode() {
   const problems = [];
-  for (const find of [() => join(bin, 'node'), () => process.execPath, broughtNode]) {
+  for (const find of [
+    () => join(bin, 'node'),
+    () => process.execPath,
+    () => bringNode(join(root, '.holdfast')),
+  ]) {
     const candidate = find();
+    if (candidate === undefined) continue;
     const problem = findProblem(candidate);
     if (problem === undefined) return candidate;
     problems.push(`  ${candidate}: ${problem}`);
@@ -171,16 +174,6 @@ function findProblem(candidate) {
   return isOlder(stdout.trim(), NODE_OLDEST) ? `is ${stdout.trim()}` : undefined;
 }
 
-function broughtNode() {
-  const { name, version, directory, binary } = BROUGHT_NODE;
-  if (existsSync(binary)) return binary;
-  console.log(`installing Node.js ${version}`);
-  mkdirSync(directory, { recursive: true });
-  writeFileSync(join(directory, 'package.json'), '{}');
-  npm(['install', '--no-audit', '--no-fund', '--ignore-scripts', `${name}@${version}`], directory);
-  return binary;
-}
-
 function build() {
   const tsc = join(root, 'node_modules', '@typescript', 'native', 'bin', 'tsc');
   step([tsc, '-b', 'tsconfig.build.json'], 'the build failed');
@@ -193,15 +186,15 @@ function bundle() {
 }
 
 function step(args, failure) {
-  const { status } = spawnSync(node, args, { cwd: root, stdio: 'inherit' });
+  const { status } = spawnSync(node, args, IN_ROOT);
   if (status !== 0) fail(failure);
 }
 
 /** Runs a script under the project's Node and ends as it ends. */
-function run(script, args) {
+function run(script, args, flags = []) {
   const path = [dirname(node), bin, process.env.PATH ?? ''].join(delimiter);
   process.chdir(root);
-  continueAs(node, ['--disable-warning=ExperimentalWarning', script, ...args], {
+  continueAs(node, ['--disable-warning=ExperimentalWarning', ...flags, script, ...args], {
     ...process.env,
     PATH: path,
   });

@@ -8,7 +8,10 @@ import { dirname } from 'node:path';
 import { parseVerdict } from './verdict.ts';
 
 /** The page of the dashboard and the bundles are built by tools that are no part of them. */
-const SERVERS = ['admin', 'cli', 'data-node', 'gateway'].map((name) => `--workspace=@holdfast/${name}`);
+const SERVERS = [
+  '--include-workspace-root',
+  ...['admin', 'cli', 'data-node', 'gateway'].map((name) => `--workspace=@holdfast/${name}`),
+];
 
 const { stdout, error } = spawnSync('npm', ['audit', '--json', '--omit=dev', ...SERVERS], {
   cwd: dirname(dirname(import.meta.dirname)),

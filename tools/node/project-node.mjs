@@ -1,23 +1,62 @@
-/** Switches to the Node.js of a clone. Plain JavaScript without dependencies, for any Node.js from 20.19. */
-import { spawn } from 'node:child_process';
-import { existsSync, realpathSync } from 'node:fs';
+/** Finds, installs and switches to a newer Node.js. Plain JavaScript without dependencies, for any Node.js from 20.19. */
+import { spawn, spawnSync } from 'node:child_process';
+import { existsSync, mkdirSync, mkdtempSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 
 /** Oldest version that runs the servers and scripts. */
 export const NODE_OLDEST = [24, 11, 0];
+/** The options with which this Node.js runs the TypeScript of `packages/`. */
+export const TYPESCRIPT_FLAGS = process.features.typescript ? [] : ['--import', 'jiti/register'];
+
+/** Unlike the Node.js of the lockfile, it needs no libatomic, which small images lack. */
+const BROUGHT_VERSION = '24.18.1';
+const PLATFORM = `${process.platform === 'win32' ? 'win' : process.platform}-${process.arch}`;
+const BROUGHT_PACKAGE = PLATFORM === 'darwin-arm64' ? `node-bin-${PLATFORM}` : `node-${PLATFORM}`;
 
 const root = join(import.meta.dirname, '..', '..');
-const name = `node-${process.platform === 'win32' ? 'win' : process.platform}-${process.arch}`;
-const version = NODE_OLDEST.join('.');
-const directory = join(root, '.holdfast', 'node', version);
-/** Installed only where that of the lockfile lacks a library, such as libatomic on small images. */
-export const BROUGHT_NODE = {
-  name,
-  version,
-  directory,
-  binary: join(directory, 'node_modules', name, 'bin', 'node'),
-};
+const broughtDirectory = (cache) => join(cache, 'node', BROUGHT_VERSION);
+const broughtBinary = (cache) =>
+  join(broughtDirectory(cache), 'node_modules', BROUGHT_PACKAGE, 'bin', 'node');
+
+/** The path of a Node.js below `cache`, which npm installs on first use; undefined when that fails. */
+export function bringNode(cache) {
+  const [directory, binary] = [broughtDirectory(cache), broughtBinary(cache)];
+  if (existsSync(binary)) return binary;
+  console.error(`installing Node.js ${BROUGHT_VERSION} in ${directory}`);
+  mkdirSync(dirname(directory), { recursive: true });
+  // Several commands can start at once, and none may run half of a binary.
+  const temporary = mkdtempSync(`${directory}-`);
+  writeFileSync(join(temporary, 'package.json'), '{}');
+  const install = [
+    'install',
+    '--prefix',
+    temporary,
+    '--no-audit',
+    '--no-fund',
+    '--ignore-scripts',
+    '--loglevel=error',
+  ];
+  const { status } = npm([...install, `${BROUGHT_PACKAGE}@${BROUGHT_VERSION}`], {
+    stdio: ['ignore', 'ignore', 'inherit'],
+  });
+  try {
+    if (status === 0) renameSync(temporary, directory);
+  } catch (error) {
+    if (!existsSync(binary)) throw error;
+  }
+  rmSync(temporary, { recursive: true, force: true });
+  return existsSync(binary) ? binary : undefined;
+}
+
+/** Runs npm to its end, with the options of `spawnSync`. */
+export function npm(args, options) {
+  // npm's own entry when npm started us: it is certain to exist and to be the version the user chose.
+  const entry = process.env.npm_execpath;
+  return entry?.endsWith('npm-cli.js')
+    ? spawnSync(process.execPath, [entry, ...args], options)
+    : spawnSync('npm', args, options);
+}
 
 /** @param given such as `v26.10.0` */
 export function isOlder(given, than) {
@@ -29,12 +68,12 @@ export function isOlder(given, than) {
 /** Loads a program of the clone. If this Node.js is too old for it, the command starts again under that of the clone. */
 export async function importProgram(url) {
   if (!isOlder(process.version, NODE_OLDEST)) return void (await import(url));
-  const node = [BROUGHT_NODE.binary, join(root, 'node_modules', '.bin', 'node')].find(
+  const node = [broughtBinary(join(root, '.holdfast')), join(root, 'node_modules', '.bin', 'node')].find(
     (path) => existsSync(path) && realpathSync(path) !== process.execPath,
   );
   if (node === undefined) {
     console.error(
-      `This command needs Node.js ${version} or newer. Run npm start in ${root}, which installs it.`,
+      `This command needs Node.js ${NODE_OLDEST.join('.')} or newer. Run npm start in ${root}, which installs it.`,
     );
     process.exit(2);
   }

@@ -34,7 +34,7 @@ const ALONE: Lane = { ...PROCESSES, phase: 3, lane: 'alone' };
 /** They run when another stage needs them, or when they are named. */
 const ON_DEMAND: readonly Stage[] = [
   command('all-programs', INSTALL, () => ['bash', '.ci/programs', 'all']),
-  command('pack', BUILD, () => ['node', 'packages/pack-all.ts']),
+  command('pack', BUILD, () => ['node', 'packages/main.ts']),
   quick('unit-changed', { ...QUICK_COMPUTE, needs: [] }, 'unit', '--changed', '--passWithNoTests'),
 ];
 

@@ -63,7 +63,7 @@ it.each([
   ['@holdfast/client', '>=20.19'],
   ['@holdfast/sdk', '>=20.19'],
   ['@holdfast/testing', '>=20.19'],
-  ['holdfast', '>=22.19'],
+  ['holdfast', '>=20.19'],
 ])('%s names the oldest Node of this page: %s', async (name, range) => {
   expect(await oldestNodeOf(name)).toBe(range);
 });
@@ -192,6 +192,7 @@ describe.each(VERSIONS)('Node %s', (version) => {
     });
   }
 
+  // The test of installations has these on Node 20, where the command continues under a newer one.
   if (!version.startsWith('20.')) {
     it('runs a whole cluster', async () => {
       const command = join(stranger.installed('holdfast'), 'dist', 'holdfast.js');

@@ -14,7 +14,7 @@ const SERVER_SIDE = [
   'libs/clients/client/src/tcp/engine/engine.ts',
 ];
 
-/** The modules that are loaded with these entries. Libraries only define things, as `packages/prepack.ts` declares too. */
+/** The modules that are loaded with these entries. Libraries only define things, as `packages/bundle-packages.ts` declares too. */
 async function listLoadedModules(...entry: string[]): Promise<readonly string[]> {
   const modules: string[] = [];
   await build({
@@ -25,7 +25,7 @@ async function listLoadedModules(...entry: string[]): Promise<readonly string[]>
     clean: false,
     dts: false,
     logLevel: 'error',
-    tsconfig: join(ROOT, 'packages/tsconfig.bundle.json'),
+    tsconfig: join(ROOT, 'tsconfig.nest.json'),
     deps: { alwaysBundle: [/^@holdfast\//] },
     inputOptions: {
       resolve: { conditionNames: ['holdfast-source', 'node', 'import', 'default'] },

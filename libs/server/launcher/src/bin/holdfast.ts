@@ -1,10 +1,6 @@
-#!/usr/bin/env node
 /** The command of the package `holdfast`: the servers, and the command line of `apps/cli`. */
 import { join } from 'node:path';
 import { replaceProcess } from '../runtime-flags.ts';
-import { requireNode } from './node-version.ts';
-
-requireNode();
 
 const SERVERS: readonly (string | undefined)[] = ['data-node', 'pod', 'gateway', 'admin'];
 const HELP = `Servers:

@@ -18,7 +18,6 @@ permissions:
   contents: read
 
 env:
-  REGISTRY: ghcr.io/${{ github.repository_owner }}
   TAG: ${{ inputs.tag || github.sha }}
 
 jobs:
@@ -29,27 +28,31 @@ jobs:
       contents: read
       packages: write
       id-token: write
-      security-events: write
     strategy:
       matrix:
         target: [data-node, gateway, admin, cli]
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
+        with:
+          persist-credentials: false
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
           node-version-file: .nvmrc
-      - uses: docker/setup-qemu-action@v3
-      - uses: docker/setup-buildx-action@v3
+      - uses: docker/setup-qemu-action@96fe6ef7f33517b61c61be40b68a1882f3264fb8 # v4.2.0
+      - uses: docker/setup-buildx-action@37fe631027851001ddb9b187196cc803df7f5f0e # v4.3.0
+      # Names of images have no capital letters; those of accounts can.
+      - id: registry
+        run: echo "name=ghcr.io/${GITHUB_REPOSITORY_OWNER,,}" >> "$GITHUB_OUTPUT"
       - id: base
         run: node infra/docker/base-images.ts >> "$GITHUB_OUTPUT"
       - if: github.event_name != 'pull_request'
-        uses: docker/login-action@v3
+        uses: docker/login-action@4907a6ddec9925e35a0a9e82d7399ccc52663121 # v4.1.0
         with:
           registry: ghcr.io
           username: ${{ github.actor }}
           password: ${{ github.token }}
       - id: build
-        uses: docker/build-push-action@v6
+        uses: docker/build-push-action@53b7df96c91f9c12dcc8a07bcb9ccacbed38856a # v7.3.0
         with:
           context: .
           file: infra/docker/Dockerfile
@@ -60,22 +63,22 @@ jobs:
             RUNTIME_IMAGE=${{ steps.base.outputs.RUNTIME_IMAGE }}
             VERSION=${{ env.TAG }}
             REVISION=${{ github.sha }}
-          tags: ${{ env.REGISTRY }}/${{ matrix.target }}:${{ env.TAG }}
+          tags: ${{ steps.registry.outputs.name }}/${{ matrix.target }}:${{ env.TAG }}
           push: ${{ github.event_name != 'pull_request' }}
           provenance: mode=max
           sbom: true
           cache-from: type=gha
           cache-to: type=gha,mode=max
       - if: github.event_name != 'pull_request'
-        uses: aquasecurity/trivy-action@0.33.1
+        uses: aquasecurity/trivy-action@ed142fd0673e97e23eac54620cfb913e5ce36c25 # v0.36.0
         with:
-          image-ref: ${{ env.REGISTRY }}/${{ matrix.target }}@${{ steps.build.outputs.digest }}
+          image-ref: ${{ steps.registry.outputs.name }}/${{ matrix.target }}@${{ steps.build.outputs.digest }}
           severity: HIGH,CRITICAL
           ignore-unfixed: true
           exit-code: '1'
       - if: github.event_name != 'pull_request'
-        uses: sigstore/cosign-installer@v3
+        uses: sigstore/cosign-installer@6f9f17788090df1f26f669e9d70d6ae9567deba6 # v4.1.2
       - if: github.event_name != 'pull_request'
         env:
-          IMAGE: ${{ env.REGISTRY }}/${{ matrix.target }}@${{ steps.build.outputs.digest }}
+          IMAGE: ${{ steps.registry.outputs.name }}/${{ matrix.target }}@${{ steps.build.outputs.digest }}
         run: cosign sign --yes "$IMAGE"

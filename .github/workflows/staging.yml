@@ -1,7 +1,7 @@
 name: staging
 
 # Deploys main to staging when its images are there, and goes back when it does not work. The environment `staging` has
-# the secret KUBECONFIG; its account needs rights in the namespace only.
+# the secret KUBECONFIG; its account needs rights only in the namespace `staging`, which must exist.
 on:
   workflow_run:
     workflows: [images]
@@ -20,20 +20,20 @@ jobs:
     timeout-minutes: 60
     environment: staging
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@3d3c42e5aac5ba805825da76410c181273ba90b1 # v7.0.1
         with:
+          persist-credentials: false
           ref: ${{ github.event.workflow_run.head_sha }}
-      - uses: actions/setup-node@v4
+      - uses: actions/setup-node@820762786026740c76f36085b0efc47a31fe5020 # v7.0.0
         with:
           node-version-file: .nvmrc
           cache: npm
-      - uses: azure/setup-helm@v4
+      - uses: azure/setup-helm@9bc31f4ebc9c6b171d7bfbaa5d006ae7abdb4310 # v5.0.1
         with:
-          version: v4.2.0
-      - uses: grafana/setup-k6-action@v1
+          version: v4.2.4
+      - uses: grafana/setup-k6-action@db07bd9765aac508ef18982e52ab937fe633a065 # v1.2.1
       - run: npm ci --ignore-scripts
       - env:
           KUBECONFIG_CONTENT: ${{ secrets.KUBECONFIG }}
           TAG: ${{ github.event.workflow_run.head_sha }}
-          REGISTRY: ghcr.io/${{ github.repository_owner }}
-        run: node infra/helm/deploy.ts --namespace staging -- --values infra/helm/staging.yaml --set "image.registry=$REGISTRY,image.tag=$TAG"
+        run: node infra/helm/deploy.ts --namespace staging -- --values infra/helm/staging.yaml --set "image.registry=ghcr.io/${GITHUB_REPOSITORY_OWNER,,},image.tag=$TAG"

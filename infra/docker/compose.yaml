@@ -16,9 +16,9 @@ x-process: &process
   security_opt: ['no-new-privileges:true']
   stop_grace_period: 30s
 
+# Without `image`: Compose builds the three nodes at once, and their exports would collide under one name.
 x-data-node: &data-node
   <<: *process
-  image: holdfast/data-node
   build: { context: ../.., dockerfile: infra/docker/Dockerfile, target: data-node }
 
 x-cluster: &cluster

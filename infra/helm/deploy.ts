@@ -1,7 +1,8 @@
 /**
  * `node infra/helm/deploy.ts --namespace staging [--release holdfast] [-- <arguments of helm upgrade>]`: installs or
  * upgrades the chart, writes and reads a key in the cluster (`helm test`), and runs the shortest load test. When one of
- * them fails, the release goes back to its last revision. Needs helm, kubectl and k6.
+ * them fails, the release goes back to its last revision. Needs kubectl, k6, and Helm 4.2.4 or newer, which
+ * reads the logs of a test with several containers. The namespace must exist, unless Helm gets `--create-namespace`.
  *
  * `KUBECONFIG_CONTENT` has the text of a kubeconfig, for a secret that exists only as a variable.
  */
@@ -103,7 +104,7 @@ async function smokeLoad(): Promise<void> {
 
 useGivenKubeconfig();
 const before = deployedRevision();
-const upgrade = ['upgrade', '--install', release, CHART, ...inNamespace, '--create-namespace'];
+const upgrade = ['upgrade', '--install', release, CHART, ...inNamespace];
 // Goes back by itself when a process does not become ready.
 run('helm', ...upgrade, '--wait', '--timeout', TIMEOUT, '--rollback-on-failure', ...positionals);
 try {

@@ -8,7 +8,7 @@ import { createHash } from 'node:crypto';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, dirname, join, relative } from 'node:path';
 import { PROTOCOL_VERSION_MAX, PROTOCOL_VERSION_MIN } from '@holdfast/wire';
-import { packAll } from '../../packages/pack-all.ts';
+import { packAll, PUBLISHED } from '../../packages/pack-all.ts';
 import { packPython } from './pack-python.ts';
 
 const ROOT = dirname(dirname(import.meta.dirname));
@@ -31,13 +31,42 @@ export function describeRelease(directory: string, archives: readonly string[], 
   writeFileSync(join(directory, 'release.json'), `${JSON.stringify(release, undefined, 2)}\n`);
 }
 
+/**
+ * Packs npm packages whose manifests name their repository, without which npm refuses to publish their provenance. The
+ * committed manifests have none, because it must be that of the workflow, also in a fork.
+ *
+ * @param repository `owner/name` on GitHub
+ */
+export function packWithRepository(
+  directory: string,
+  repository: string,
+  packages = PUBLISHED,
+): readonly string[] {
+  const manifests = packages
+    .map((one) => join(one, 'package.json'))
+    .map((path) => [path, readFileSync(path, 'utf8')]);
+  const source = { type: 'git', url: `git+https://github.com/${repository}.git` };
+  try {
+    for (const [path, text] of manifests)
+      writeFileSync(
+        path,
+        JSON.stringify({ ...(JSON.parse(text) as object), repository: source }, undefined, 2),
+      );
+    return packAll(directory, packages);
+  } finally {
+    for (const [path, text] of manifests) writeFileSync(path, text);
+  }
+}
+
 if (import.meta.main) {
   const directory = join(ROOT, '.holdfast', 'release');
   rmSync(directory, { recursive: true, force: true });
   const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Release;
   const revision = execFileSync('git', ['rev-parse', 'HEAD'], { cwd: ROOT, encoding: 'utf8' }).trim();
   const protocol = { min: PROTOCOL_VERSION_MIN, max: PROTOCOL_VERSION_MAX };
-  describeRelease(directory, [...packAll(directory), ...packPython(directory)], {
+  const repository = process.env['GITHUB_REPOSITORY'];
+  const archives = repository === undefined ? packAll(directory) : packWithRepository(directory, repository);
+  describeRelease(directory, [...archives, ...packPython(directory)], {
     version,
     revision,
     protocol,

@@ -2,7 +2,7 @@ import { execFileSync, spawnSync } from 'node:child_process';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
-import { describeRelease } from '../../../tools/release/pack.ts';
+import { describeRelease, packWithRepository } from '../../../tools/release/pack.ts';
 import { type ScriptRun, StandIns } from '../../framework/stand-ins.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 
@@ -30,6 +30,18 @@ it('packages, chart and changelog are ready for the tag of this version, and for
   const other = standIns.run('tools/release/version.ts', ['v999.0.0']);
   expect(other).toMatchObject({ status: 1, stdout: '' });
   expect(other.stderr).toContain('appVersion of the chart is not 999.0.0');
+});
+
+it('packages name the repository of the workflow, which npm requires for their provenance', () => {
+  using standIns = new StandIns({});
+  const client = join(ROOT, 'packages', 'client');
+  const committed = readFileSync(join(client, 'package.json'), 'utf8');
+  const [archive] = packWithRepository(standIns.directory, 'Example/holdfast', [client]);
+  const packed = execFileSync('tar', ['-xzOf', archive, 'package/package.json'], { encoding: 'utf8' });
+  expect(JSON.parse(packed)).toMatchObject({
+    repository: { url: 'git+https://github.com/Example/holdfast.git' },
+  });
+  expect(readFileSync(join(client, 'package.json'), 'utf8')).toBe(committed);
 });
 
 it('packages are published in the order of the release, and none when one is damaged', () => {

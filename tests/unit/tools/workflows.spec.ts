@@ -17,6 +17,11 @@ describe('the workflows', () => {
     expect(commands.filter((command) => /[\n;|&]/.test(command))).toEqual([]);
   });
 
+  it.each(workflows)('%s pins its actions by commit, because a tag can be moved or deleted', (path) => {
+    const actions = readFileSync(join(ROOT, path), 'utf8').match(/(?<=uses: )[^.]\S+/g) ?? [];
+    expect(actions.filter((action) => !/@[0-9a-f]{40}$/.test(action))).toEqual([]);
+  });
+
   it.each(workflows)('%s runs scripts that exist', (path) => {
     const text = readFileSync(join(ROOT, path), 'utf8');
     const { scripts } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as {

@@ -13,9 +13,19 @@ interface Manifest {
 
 const folders = globSync('{apps/*,libs/*,libs/*/*}/package.json', { cwd: root }).map(dirname).toSorted();
 const manifestOf = (folder: string): Manifest => JSON.parse(text(`${folder}/package.json`)) as Manifest;
+/** The root declares these dependencies for a package, so that packing need not install them (ADR 0064). */
+const DECLARED_BY_ROOT: Readonly<Record<string, RegExp>> = {
+  'apps/admin': /^(bullmq|ioredis|pg)$/,
+  'libs/features/backup': /^@aws-sdk\//,
+  'libs/server/telemetry': /^@opentelemetry\//,
+};
+const dependenciesOf = (folder: string): string[] => Object.keys(manifestOf(folder).dependencies ?? {});
 const factsOf = (folder: string): PackageFacts => ({
   folder,
-  dependencies: Object.keys(manifestOf(folder).dependencies ?? {}),
+  dependencies: [
+    ...dependenciesOf(folder),
+    ...dependenciesOf('.').filter((name) => DECLARED_BY_ROOT[folder]?.test(name)),
+  ],
 });
 const filesOf = (folder: string): string[] =>
   globSync(`${folder}/{src,scripts,testing,conformance,bench,test}/**/*.ts`, { cwd: root }).toSorted();

@@ -50,7 +50,8 @@ export async function readHistory(client: MigrationClient, keyspace: string): Pr
     if (knownRow.revision !== revision) continue;
     const records = rows.map(([record]) => record).sort((a, b) => a.version - b.version);
     const revisions = new Map(rows.map(([{ version }, at]) => [version, at]));
-    return { keyspace, records, revisions, keyspaces, known, knownRow, isNew: revision === 0, restored };
+    const isNew = revision === 0 && records.length === 0;
+    return { keyspace, records, revisions, keyspaces, known, knownRow, isNew, restored };
   }
 }
 

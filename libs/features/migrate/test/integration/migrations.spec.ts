@@ -124,6 +124,15 @@ describe('another keyspace of records', () => {
     });
   });
 
+  it('needs only the records of the migrations to continue', async () => {
+    const world = new World();
+    await world.run(async () => {
+      await world.migrate(FILES);
+      expect(await world.client.keyspace('migrations').delete('migration/keyspaces')).toBeTruthy();
+      expect([await world.migrate(FILES), await world.countByN()]).toEqual([0, [{ n: 1, c: 1 }]]);
+    });
+  });
+
   it('lets concurrent first runs create a keyspace', async () => {
     const world = new World();
     await world.run(async () => {

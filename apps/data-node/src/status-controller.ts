@@ -40,7 +40,7 @@ export class StatusController {
     return { status: 'ok' };
   }
 
-  /** The node serves requests, votes, and has a leader for every range. */
+  /** The node serves requests, votes, applies its logs, and has a leader for every range. */
   @Get('readyz')
   ready(): { readonly status: string } {
     if (this.#node.isReady) return { status: 'ready' };
@@ -48,7 +48,8 @@ export class StatusController {
     const { reason } = this.#readiness;
     const leaderless = ranges.filter(({ leader }) => leader === 0).map(({ id }) => id);
     const catchingUp = ranges.filter(({ hasCaughtUp }) => !hasCaughtUp).map(({ id }) => id);
-    throw new HttpException({ status: 'not ready', reason, state, leaderless, catchingUp }, 503);
+    const stopped = ranges.filter((range) => range.stopped !== undefined).map(({ id }) => id);
+    throw new HttpException({ status: 'not ready', reason, state, leaderless, catchingUp, stopped }, 503);
   }
 
   @Get('status')

@@ -76,7 +76,9 @@ it('a cluster serves its other ranges while one has stopped, and the runbook res
   expect(cluster.log).not.toContain('| ended: ');
 
   for (const name of nodes) await cluster.end(name, 'SIGKILL');
-  await cluster.restart(...nodes);
+  await expect(cluster.restart(...nodes)).rejects.toThrow(
+    `range ${stopped.range} cannot apply entry ${stopped.entry} of its log (planted)`,
+  );
   expect(await read('a')).toBe('meanwhile');
 
   expect(await skip(stopped)).toMatchObject({

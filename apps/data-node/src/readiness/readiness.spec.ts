@@ -30,6 +30,15 @@ describe('the reason why a node is not ready', () => {
     [{ state: 'expelled' }, 'the node was removed from the cluster: stop it'],
     [{ isMember: false }, /^the node is not a member yet: `holdfast cluster add`/],
     [{ isDiskStalled: true }, /^the disk is stalled/],
+    [
+      {
+        ranges: [
+          range(1, 0),
+          ...[4, 5].map((id) => ({ ...range(id, 0), stopped: { index: 9, reason: 'bug' } })),
+        ],
+      },
+      /^ranges 4, 5 stopped: range 4 cannot apply entry 9 of its log \(bug\); start the build/,
+    ],
     [{ connected: [] }, /^the node reaches no other node: check/],
     [
       { ranges: [range(1, 2), range(4, 0)] },

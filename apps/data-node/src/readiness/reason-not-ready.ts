@@ -49,6 +49,11 @@ export function reasonNotReady(
   if (other !== undefined) return other;
   if (status.isDiskStalled)
     return 'the disk is stalled: an operation does not return; check the device and the log of the kernel';
+  const stopped = ranges.filter((range) => range.stopped !== undefined);
+  if (stopped[0]?.stopped !== undefined) {
+    const { index, reason } = stopped[0].stopped;
+    return `${formatList(stopped.map((range) => range.id))} stopped: range ${stopped[0].id} cannot apply entry ${index} of its log (${reason}); start the build that ran before, or follow the runbook "A replica has stopped"`;
+  }
   if (hasExpired && connected.length === 0)
     return 'the certificate of this node has expired: replace the files of HOLDFAST_TLS_CERT_FILE and HOLDFAST_TLS_KEY_FILE';
   for (const [peer, { code, detail }] of refusals) {

@@ -1,6 +1,6 @@
 import { type ClusterView, viewCluster } from '@holdfast/service';
 import { Child, describeEnding, type Ending, type LastWords, STOP_MS } from './child.ts';
-import { requireOk, until } from './deadline.ts';
+import { until } from './deadline.ts';
 import { ensureWrappingKeyFile, readClusterId, readDevelopmentKey } from './data-directory.ts';
 import { findEntryPoint } from './installation.ts';
 import {
@@ -14,6 +14,7 @@ import {
   type Ports,
   type ProcessSpec,
 } from './layout.ts';
+import { requireReady, StoppedRangesError } from './readiness.ts';
 import { removeRunFile, writeRunFile } from './run-file.ts';
 
 const REPORT_MS = 1000;
@@ -100,11 +101,13 @@ export class LocalCluster {
    * Starts every process and waits until each is ready, or is known not to become so. A minority of the nodes and the
    * admin app may be missing; they are given back. Nodes that are new take the places of those that they replace.
    *
-   * @throws Error when the gateway or a majority of the nodes is not ready in time, or ends; at once.
+   * @throws Error when the gateway or a majority of the nodes is not ready in time, or ends; at once. It is a
+   * {@link StoppedRangesError} if one of them runs, but cannot apply its log.
    */
   async startQuorum(readyMs: number): Promise<readonly Missing[]> {
     for (const { name } of this.#specs) this.spawn(name);
     const missing: Missing[] = [];
+    let hasStoppedRanges = false;
     const hopeless = Promise.withResolvers<never>();
     const outcomes = this.names.map(async (name) => {
       try {
@@ -112,7 +115,9 @@ export class LocalCluster {
       } catch (error) {
         missing.push({ name, reason: error instanceof Error ? error.message : String(error) });
         const lastFailure = missingTooMuch(missing, this.ports.nodes.length);
-        if (lastFailure !== undefined) hopeless.reject(new Error(lastFailure));
+        hasStoppedRanges ||= error instanceof StoppedRangesError;
+        if (lastFailure !== undefined)
+          hopeless.reject(hasStoppedRanges ? new StoppedRangesError(lastFailure) : new Error(lastFailure));
       }
     });
     await Promise.race([Promise.all(outcomes), hopeless.promise]);
@@ -166,7 +171,7 @@ export class LocalCluster {
             const words = child.lastWords === undefined ? '' : `: ${child.lastWords.message}`;
             throw new Error(`${name} ended before it was ready, ${describeEnding(ending)}${words}`);
           });
-          await Promise.race([until(`${name} is ready`, readyMs, () => requireOk(`${url}/readyz`)), ended]);
+          await Promise.race([until(`${name} is ready`, readyMs, () => requireReady(name, url)), ended]);
         }),
     );
   }
@@ -250,7 +255,7 @@ export function missingTooMuch(missing: readonly Missing[], nodes: number): stri
   const lost = missing.filter(({ name }) => name.startsWith('node-'));
   if (lost.length * 2 < nodes) return undefined;
   const reasons = lost.map(({ reason }) => `  ${reason}`).join('\n');
-  return `${lost.length} of ${nodes} data nodes are missing, and without a majority nothing works:\n${reasons}`;
+  return `${lost.length} of ${nodes} data nodes are not ready, and the cluster needs a majority:\n${reasons}`;
 }
 
 const META_RANGE = 1;

@@ -32,8 +32,8 @@ export interface NodeStatus {
   readonly state: NodeState;
   /**
    * Every range of this node has a leader that it knows, so strong operations are possible, and has caught up since the
-   * start. A node that joins is not ready yet: others must not be stopped because of it. Stopped replicas do not count,
-   * because the node serves its other ranges, and a rolling restart may bring the repair.
+   * start. A node that joins is not ready yet: others must not be stopped because of it. Nor is a node with a stopped replica,
+   * although it serves its other ranges: a rolling upgrade must end at the first node that cannot apply its log.
    */
   readonly ready: boolean;
   /** The record of the cluster has this node as a full member. False while it joins. */
@@ -77,8 +77,8 @@ export function isReady(
   if (state !== 'serving' || !isMember || isDiskStalled) return false;
   for (const replica of replicas) {
     // Ranges that have moved to other nodes have no leader here, until their replicas are deleted.
-    const isWaiting = replica.isMember && (replica.leader === 0 || !replica.hasCaughtUp);
-    if (isWaiting && replica.applier.failure === undefined) return false;
+    if (!replica.isMember) continue;
+    if (replica.leader === 0 || !replica.hasCaughtUp || replica.applier.failure !== undefined) return false;
   }
   return true;
 }

@@ -126,7 +126,7 @@ describe('a replica that was absent while the others stopped', () => {
       await world.stopWith(world.keys.set('z', POISON));
       world.start(absent);
       await world.pass(15_000);
-      expect(absent.node?.isReady).toBe(true);
+      expect(absent.node?.isReady).toBe(isHealthy);
       expect(world.stopped).toHaveLength(isHealthy ? 0 : 3);
       if (isHealthy) await world.expectHealthy();
     },
@@ -147,7 +147,7 @@ describe('an exception on all replicas', () => {
       await expect(world.settle(world.keys.set('z2', 1))).rejects.toMatchObject(refusal);
       await world.settle(world.keys.set('a', start));
       expect(await world.read('a')).toBe(start);
-      expect(world.servers.map(({ node }) => node?.isReady)).toEqual([true, true, true]);
+      expect(world.servers.map(({ node }) => node?.isReady)).toEqual([false, false, false]);
       await world.restart();
     }
     world.faulty = [];

@@ -19,6 +19,7 @@ import { StartupLog } from './startup-log.ts';
 import { keepNodeIds, parseNodeIds, withReplaced } from '../node-ids.ts';
 import { selectSettings } from '../passed-settings.ts';
 import { isTaken, findPortOwner } from '../port-owner.ts';
+import { StoppedRangesError } from '../readiness.ts';
 import { readRunFile } from '../run-file.ts';
 import { replaceProcess } from '../runtime-flags.ts';
 import { START_REQUEST_FILE, START_SIGNAL } from '../start-request.ts';
@@ -117,7 +118,11 @@ try {
   log.flush();
 } catch (error) {
   log.flush();
-  if (!stopping) {
+  if (error instanceof StoppedRangesError) {
+    starting = false;
+    // The repair needs the nodes, and their other ranges work.
+    console.error(`\nHoldfast is not ready. ${error.message}\nThe processes keep running. Stop: Ctrl-C`);
+  } else if (!stopping) {
     console.error(`\n${error instanceof Error ? error.message : String(error)}\nstopping the rest`);
     await stop(1);
   }

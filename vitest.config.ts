@@ -47,6 +47,7 @@ const OPTIONS: Readonly<Record<Project, object>> = {
   operations: { ...oneByOne, ...slow },
   packages: { ...oneByOne, ...slow },
   runtimes: slow,
+  upgrade: { ...oneByOne, ...slow },
   'release-tests': slow,
 };
 

@@ -196,9 +196,8 @@ const GEN: Cases = {
     needsBuild: true,
   },
   baselines: {
-    about: 'the OpenAPI documents, data directory and backups that later versions must stay compatible with',
+    about: 'builds a newly listed release, and records its OpenAPI documents, data directories and backups',
     file: 'tools/release/record-baselines.ts',
-    needsBuild: true,
   },
   reference: {
     about: 'the reference of the client library, in docs/api',
@@ -227,11 +226,6 @@ const RELEASE: Cases = {
   evidence: {
     about: 'runs the checks that a release is judged by, and writes their results to a directory',
     file: 'tools/release/evidence.ts',
-  },
-  'test-upgrade': {
-    about: 'a rolling upgrade under load from a commit or from the archive of a release, and back',
-    file: 'tools/release/test-upgrade.ts',
-    needsBuild: true,
   },
 };
 

@@ -22,15 +22,12 @@ export function startCommand(
   args: readonly string[],
   environment: Environment = {},
   input = '',
+  program = join(ROOT, 'apps/cli/bin/holdfast.js'),
 ): Running {
-  const command = spawn(
-    process.execPath,
-    ['--disable-warning=ExperimentalWarning', join(ROOT, 'apps/cli/bin/holdfast.js'), ...args],
-    {
-      cwd: folder,
-      env: { PATH: process.env['PATH'], HOME: folder, NO_COLOR: '1', ...environment },
-    },
-  );
+  const command = spawn(process.execPath, ['--disable-warning=ExperimentalWarning', program, ...args], {
+    cwd: folder,
+    env: { PATH: process.env['PATH'], HOME: folder, NO_COLOR: '1', ...environment },
+  });
   let [out, err] = ['', ''];
   command.stdout.on('data', (chunk: Buffer) => (out += chunk.toString()));
   command.stderr.on('data', (chunk: Buffer) => (err += chunk.toString()));
@@ -39,6 +36,15 @@ export function startCommand(
     command.once('close', (code) => resolve({ code, out, err }));
   });
   return { process: command, ended };
+}
+
+/** The command of another build, whose package `holdfast` is in `build`. */
+export function commandOfBuild(
+  build: string,
+  args: readonly string[],
+  environment: Environment,
+): Promise<Ended> {
+  return startCommand(build, args, environment, '', join(build, 'dist', 'cli.js')).ended;
 }
 
 /**

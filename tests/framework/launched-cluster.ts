@@ -41,6 +41,8 @@ export interface LaunchOptions {
   readonly isSingle?: boolean;
   /** Gets the directory in which the nodes create theirs, `node-1` and so on. Its result is called when the processes have ended. */
   readonly prepare?: (directory: string) => () => void;
+  /** For all processes. */
+  readonly sharedSettings?: Settings;
   readonly gatewaySettings?: Settings;
   readonly nodeSettings?: Settings;
   /** The build that the processes run. */
@@ -58,7 +60,7 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
   readonly #unprepare: (() => void) | undefined;
 
   static async start(options: LaunchOptions = {}): Promise<LaunchedCluster> {
-    const { prepare, gatewaySettings, build = BUNDLES, isSingle = false } = options;
+    const { prepare, sharedSettings, gatewaySettings, build = BUNDLES, isSingle = false } = options;
     const ports = await freeClusterPorts();
     const directory = mkdtempSync(join(tmpdir(), 'holdfast-test-'));
     const unprepare = prepare?.(directory);
@@ -68,6 +70,7 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
       dataDirectory: directory,
       ports: isSingle ? { ...ports, nodes: ports.nodes.slice(0, 1) } : ports,
       isSingle,
+      sharedSettings,
       gatewaySettings,
       nodeSettings: { ...SEVERAL_RANGES, ...options.nodeSettings },
       onLine: (name, line) => lines.push(`${name} | ${line}`),

@@ -1,7 +1,6 @@
 /**
  * `npm run release -- packages`: the published packages of this build, with their checksums and versions, in `.holdfast/release`.
  * Those of the Python client need `python3`.
- * `npm run release -- test-upgrade .holdfast/release/holdfast-<version>.tgz` upgrades from them later.
  */
 import { execFileSync } from 'node:child_process';
 import { createHash } from 'node:crypto';

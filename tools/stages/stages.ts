@@ -82,6 +82,7 @@ const ACCEPTANCE: readonly Stage[] = [
   vitest('operations', WITH_PACKAGES, 1),
   vitest('deployment', WITH_PROGRAMS, 1),
   vitest('packages', WITH_PACKAGES, 1),
+  vitest('upgrade', WITH_PROGRAMS, 1),
   vitest('runtimes', WITH_PACKAGES, CORES),
   vitest('features', PROCESSES, CORES),
   vitest('guides', WITH_PROGRAMS, CORES + 1),

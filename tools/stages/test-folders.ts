@@ -29,6 +29,7 @@ export const PROJECTS = {
   operations: files([inTests('acceptance/operations')]),
   packages: files([inTests('acceptance/packages')]),
   runtimes: files([inTests('acceptance/runtimes')]),
+  upgrade: files([inTests('acceptance/upgrade')]),
   'release-tests': files(inFolder('release')),
 };
 

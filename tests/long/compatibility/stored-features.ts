@@ -1,5 +1,5 @@
 /** Every feature that stores something. The check of a released feature must keep passing on the data that the release has written. */
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { DynamoDBStreams } from '@aws-sdk/client-dynamodb-streams';
 import { openKv } from '@deno/kv';
@@ -21,8 +21,6 @@ export interface Context {
 }
 
 interface Feature<Written = unknown, Read = never> {
-  /** The first version whose baseline has the feature. Default: 0.1.0. */
-  readonly since?: string;
   /** False if a restore omits the feature by design. */
   readonly isRestored?: boolean;
   /** Returns the ids and secrets that `check` needs, which are stored as JSON. */
@@ -48,11 +46,39 @@ const ITEM = {
   nested: { M: { list: { L: [{ NULL: true }, { BOOL: true }] } } },
 };
 
-function migrate({ cluster, holdfast }: Context): Promise<string> {
-  const directory = join(cluster.directory, 'migrations');
-  mkdirSync(directory);
-  writeFileSync(join(directory, '1.sql'), "UPDATE default SET runs = runs + 1 WHERE _key = 'migrated'");
+const MIGRATION = { '1.sql': "UPDATE default SET runs = runs + 1 WHERE _key = 'migrated'" };
+const SHOP_MIGRATIONS = {
+  'records-keyspace.txt': 'shop-migrations\n',
+  '1_create.sql': "CREATE KEYSPACE shop; INSERT INTO shop (_key, amount) VALUES ('tea', 45);",
+  '2_cents.sql': 'UPDATE shop SET amount = amount * 100 WHERE TRUE; CREATE INDEX by_amount ON shop (amount);',
+};
+/** Each way in which a statement is applied once. Every one adds to `n` of the row `a`. */
+const STATEMENTS = {
+  'by-key': ['/v1/query', { query: "UPDATE stock SET n = n + 1 WHERE _key = 'a'" }],
+  atomic: ['/v1/query', { query: 'UPDATE stock SET n = n + $1 WHERE n >= 0 RETURNING n', parameters: [10] }],
+  batches: ['/v1/query', { query: 'UPDATE stock SET n = n + 100 WHERE n >= 0', atomic: false }],
+  list: ['/v1/statements', { statements: [{ query: 'UPDATE stock SET n = n + 1000 WHERE n >= 0' }] }],
+} as const;
+
+function migrate({ cluster, holdfast }: Context, files: Readonly<Record<string, string>>): Promise<string> {
+  const directory = mkdtempSync(join(cluster.directory, 'migrations-'));
+  for (const [name, text] of Object.entries(files)) writeFileSync(join(directory, name), text);
   return holdfast('migrate', directory);
+}
+
+/** Returns the bodies of the responses. */
+async function sendStatements({ cluster }: Context): Promise<unknown[]> {
+  const results = [];
+  for (const [key, [path, request]] of Object.entries(STATEMENTS)) {
+    const headers = { 'content-type': 'application/json', 'idempotency-key': `statement-${key}` };
+    const { status, body } = await cluster.http.request('POST', path, {
+      headers,
+      body: JSON.stringify(request),
+    });
+    expect(status, body.toString()).toBe(200);
+    results.push(JSON.parse(body.toString()));
+  }
+  return results;
 }
 
 export const FEATURES: Readonly<Record<string, Feature>> = {
@@ -323,11 +349,36 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   migrations: feature({
     async write(context) {
       await context.db.keyspace('default').set('migrated', { runs: 0 });
-      await migrate(context);
+      await migrate(context, MIGRATION);
     },
     async check(context) {
-      await migrate(context);
+      await migrate(context, MIGRATION);
       expect(await context.db.keyspace('default').get('migrated')).toMatchObject({ value: { runs: 1 } });
+    },
+  }),
+  'migrations that create keyspaces': feature({
+    write: (context) => migrate(context, SHOP_MIGRATIONS),
+    async check(context) {
+      await migrate(context, {
+        ...SHOP_MIGRATIONS,
+        '3_tax.sql': 'UPDATE shop SET amount = amount + 1 WHERE TRUE',
+      });
+      expect(await context.db.query('SELECT amount FROM shop WHERE amount > 0').all()).toEqual([
+        { amount: 4501 },
+      ]);
+    },
+  }),
+  'idempotency keys of statements': feature({
+    async write(context) {
+      await context.db.keyspaces.create('stock');
+      await context.db.cluster.split('stock', 'm');
+      for (const key of ['a', 'z']) await context.db.keyspace('stock').set(key, { n: 0 });
+      return sendStatements(context);
+    },
+    async check(context, results) {
+      expect(await sendStatements(context)).toMatchObject(results);
+      const rows = await context.db.keyspace('stock').getMany(['a', 'z']);
+      expect(rows).toMatchObject([{ value: { n: 1111 } }, { value: { n: 1110 } }]);
     },
   }),
   'schedules of jobs': feature({

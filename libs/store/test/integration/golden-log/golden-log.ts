@@ -1,17 +1,20 @@
 /** The file of the golden log, and the range that gives its results. Nothing here may depend on SQL. */
 import { hash } from 'node:crypto';
-import { existsSync, readFileSync } from 'node:fs';
+import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { decodeUtf8, EMPTY_BYTES, keyText, toHex } from '@holdfast/io';
 import { Tree } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
+import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { findValueStart } from '../../../src/base/stored-value.ts';
 import { dataKey, decodeUserKey, localKeys } from '../../../src/base/tree-keys.ts';
 import { UNPACED } from '../../../src/range/state/indexes/paced-work.ts';
 import type { MutationOutcome } from '../../../src/range/state/writes/outcome.ts';
 import { AppliedRange } from '../../../testing/applied-range.ts';
 
-export const GOLDEN_FILE = join(import.meta.dirname, '../../../testdata/golden-log-v6.json');
+const TESTDATA = join(import.meta.dirname, '../../../testdata');
+/** Gets the new cases. Those of released versions stay in their own files. */
+export const GOLDEN_FILE = join(TESTDATA, `golden-log-v${PROTOCOL_VERSION_MAX}.json`);
 export const KEYSPACE = 2;
 
 interface GoldenEntry {
@@ -32,8 +35,8 @@ export interface GoldenCase {
   readonly state: readonly string[];
 }
 
-export function readGoldenLog(): GoldenCase[] {
-  return existsSync(GOLDEN_FILE) ? (JSON.parse(readFileSync(GOLDEN_FILE, 'utf8')) as GoldenCase[]) : [];
+export function readGoldenLog(files = join(TESTDATA, 'golden-log-v*.json')): GoldenCase[] {
+  return globSync(files).flatMap((file) => JSON.parse(readFileSync(file, 'utf8')) as GoldenCase[]);
 }
 
 /** @param commands each is asked for its bytes after the one before it has been applied */

@@ -9,14 +9,13 @@ import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
 import { PLANTED_DELTA } from '../../../tools/bundle/next-version.ts';
 import { prepareBuild, buildNextVersion } from '../../../tools/release/prepare-build.ts';
+import { LATEST_RELEASE } from '../../../tools/release/releases.ts';
 import { command } from '../../framework/command.ts';
-import { BUNDLES, WAIT_MS_MAX, START_MS, LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { WAIT_MS_MAX, START_MS, LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { Http } from '../../framework/http.ts';
 import { Load } from '../../framework/load.ts';
 import { VariousWrites } from './various-writes.ts';
 
-/** `npm run release -- test-upgrade` names the build that the cluster begins with. Default: this checkout. */
-const EARLIER = process.env['HOLDFAST_UPGRADE_FROM'];
 /** How often the cluster is upgraded and returns. `ROUNDS=10` gives a figure. */
 const ROUNDS = Number(process.env['ROUNDS'] ?? 1);
 const DEADLINE_MS = 5_000;
@@ -25,7 +24,8 @@ const WITH_WAY_BACK = { HOLDFAST_FINALIZE: 'manual' };
 const LOG_CHARACTERS_SHOWN = 30_000;
 const NODES = ['node-1', 'node-2', 'node-3'];
 
-describe(`rolling upgrade from ${EARLIER ?? 'this checkout'} to a planted next version`, () => {
+// The checkout runs with a planted next version, so that there is something to finalize.
+describe(`rolling upgrade from ${LATEST_RELEASE.version} to the checkout`, () => {
   let earlier: string;
   let next: string;
   let cluster: LaunchedCluster;
@@ -37,7 +37,7 @@ describe(`rolling upgrade from ${EARLIER ?? 'this checkout'} to a planted next v
   let writes: VariousWrites;
 
   beforeAll(async () => {
-    earlier = EARLIER === undefined ? BUNDLES : prepareBuild(EARLIER);
+    earlier = prepareBuild(LATEST_RELEASE.commit).servers;
     next = buildNextVersion();
     cluster = await LaunchedCluster.start({ build: earlier });
     [sparePort] = await freePorts(1);

@@ -1,0 +1,55 @@
+/**
+ * The clients of the latest release against the servers of the checkout. The release brings its own tests: the examples of its
+ * documentation in both languages, the scenarios of its Python client, and its adapters.
+ */
+import { execFile } from 'node:child_process';
+import { mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { delimiter, join, relative } from 'node:path';
+import { promisify } from 'node:util';
+import { beforeAll, expect, it } from 'vitest';
+import { prepareBuild } from '../../../tools/release/prepare-build.ts';
+import { LATEST_RELEASE } from '../../../tools/release/releases.ts';
+import { ROOT } from '../../../tools/root.ts';
+
+const FILES = [
+  'tests/acceptance/guides/typescript.spec.ts',
+  'tests/acceptance/guides/python.spec.ts',
+  'tests/acceptance/packages/python-client.spec.ts',
+  'tests/e2e/python/python-client.spec.ts',
+  'tests/integration/adapters/keyv.spec.ts',
+  'tests/integration/adapters/unstorage.spec.ts',
+];
+/** The tests of the release that must fail, as `file: title`, each with words of the changelog's upgrade step for the break. */
+const BREAKS: Readonly<Record<string, string>> = {};
+
+let tree: string;
+beforeAll(() => {
+  ({ tree } = prepareBuild(LATEST_RELEASE.commit));
+  mkdirSync(join(tree, '.holdfast'), { recursive: true });
+  for (const name of ['servers', 'python']) {
+    rmSync(join(tree, '.holdfast', name), { force: true });
+    symlinkSync(join(ROOT, '.holdfast', name), join(tree, '.holdfast', name));
+  }
+});
+
+it.each(FILES)('pass %s', async (file) => {
+  const report = join(tree, '.holdfast', 'report.json');
+  rmSync(report, { force: true });
+  const variables = Object.entries(process.env).filter(([name]) => !/^(VITEST|UPDATE)/.test(name));
+  const PATH = [join(tree, 'node_modules', '.bin'), process.env['PATH']].join(delimiter);
+  const args = ['run', file, '--reporter=json', `--outputFile=${report}`];
+  // The report has the failures.
+  await Promise.allSettled([
+    promisify(execFile)('vitest', args, { cwd: tree, env: { ...Object.fromEntries(variables), PATH } }),
+  ]);
+
+  const [{ name, assertionResults: tests }] = JSON.parse(readFileSync(report, 'utf8')).testResults;
+  expect([relative(tree, name), tests.length > 0]).toEqual([file, true]);
+  const failed = tests.filter(({ status }) => status !== 'passed');
+  expect(
+    failed.map(({ title }) => `${file}: ${title}`),
+    failed.flatMap(({ failureMessages }) => failureMessages).join('\n'),
+  ).toEqual(Object.keys(BREAKS).filter((test) => test.startsWith(`${file}: `)));
+  const changelog = readFileSync(join(ROOT, 'CHANGELOG.md'), 'utf8');
+  for (const { title } of failed) expect(changelog).toContain(BREAKS[`${file}: ${title}`]);
+});

@@ -13,6 +13,7 @@ import { type Break, findUnannounced } from '../../../tools/release/upgrade-step
 import { ROOT } from '../../../tools/root.ts';
 import { isInstalled } from '../../framework/is-installed.ts';
 import { skipIf } from '../../framework/skip-if.ts';
+import { baselinePath } from './baselines.ts';
 
 const CHANGELOG = readFileSync(join(ROOT, 'CHANGELOG.md'), 'utf8');
 const GATEWAY = 'openapi-gateway.json.gz';

@@ -12,6 +12,7 @@ import { findUnannounced } from '../../../tools/release/upgrade-steps.ts';
 import { ROOT } from '../../../tools/root.ts';
 import { PYTHON, pythonSkipReason } from '../../framework/python.ts';
 import { skipIf } from '../../framework/skip-if.ts';
+import { baselinePath } from './baselines.ts';
 
 const LIST = join(ROOT, 'docs', 'public-api.tsv');
 const REGENERATE = 'UPDATE=1 npx vitest run tests/long/compatibility/public-api.spec.ts';

@@ -1,6 +1,6 @@
 /** Every release has baselines. `npm run gen -- baselines` records those that the latest one lacks, and never replaces a file. */
 import { execFileSync } from 'node:child_process';
-import { existsSync, globSync, mkdirSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, globSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
@@ -12,17 +12,21 @@ import { startAt, WRITTEN_AT_MS } from './dated-cluster.ts';
 import { type Context, FEATURES } from './stored-features.ts';
 
 const ARCHIVE = 'cluster.tar.gz';
+const PUBLIC_API = 'public-api.tsv';
 const DOCUMENTS = { 'openapi-gateway.json.gz': 'gatewayUrl', 'openapi-admin.json.gz': 'adminUrl' } as const;
 
 const listMissing = (version: string): string[] =>
-  [ARCHIVE, ...Object.keys(DOCUMENTS)].filter((name) => !existsSync(baselinePath(version, name)));
+  [ARCHIVE, PUBLIC_API, ...Object.keys(DOCUMENTS)].filter((name) => !existsSync(baselinePath(version, name)));
 
 async function recordLatest(): Promise<void> {
   const { version, commit } = LATEST_RELEASE;
   const missing = listMissing(version);
   if (missing.length === 0) return;
   mkdirSync(baselinePath(version, ''), { recursive: true });
-  await using context = await startAt(WRITTEN_AT_MS, { build: prepareBuild(commit).servers });
+  const { tree, servers } = prepareBuild(commit);
+  if (missing.includes(PUBLIC_API))
+    copyFileSync(join(tree, 'docs', PUBLIC_API), baselinePath(version, PUBLIC_API));
+  await using context = await startAt(WRITTEN_AT_MS, { build: servers });
   for (const [name, url] of Object.entries(DOCUMENTS)) {
     const document = await context.cluster.call(context.cluster[url], 'GET', '/openapi.json');
     if (missing.includes(name))

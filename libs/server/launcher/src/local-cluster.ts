@@ -255,7 +255,7 @@ export function missingTooMuch(missing: readonly Missing[], nodes: number): stri
   const lost = missing.filter(({ name }) => name.startsWith('node-'));
   if (lost.length * 2 < nodes) return undefined;
   const reasons = lost.map(({ reason }) => `  ${reason}`).join('\n');
-  return `${lost.length} of ${nodes} data nodes are not ready, and the cluster needs a majority:\n${reasons}`;
+  return `${lost.length} of ${nodes} data nodes are missing or not ready, and the cluster needs a majority:\n${reasons}`;
 }
 
 const META_RANGE = 1;

@@ -285,7 +285,7 @@ class Grant(TypedDict):
 class Leaderless(TypedDict):
     """The replication of a leaderless keyspace."""
 
-    mode: Literal["leaderless", "async"]
+    mode: Literal["leaderless"]
     factor: NotRequired[int]
     write: NotRequired[int]
     read: NotRequired[int]

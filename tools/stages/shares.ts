@@ -2,20 +2,21 @@
  * The share of each stage in CI, in processor seconds. Two cores provide 3,000 seconds in 25 minutes, and a fast machine needs two
  * thirds of them. A share grows only at the expense of another one: a new test displaces a weaker one.
  */
-export const SHARE_SECONDS: Readonly<Record<string, number>> = {
+const SHARE_SECONDS: Readonly<Record<string, number>> = {
   programs: 40,
-  types: 100,
+  types: 60,
   page: 5,
   bundles: 10,
   format: 5,
   lint: 80,
+  knip: 15,
   layering: 25,
   unit: 110,
   integration: 120,
   expensive: 300,
   e2e: 270,
   'long-unit': 350,
-  'long-integration': 750,
+  'long-integration': 775,
   'next-version': 25,
   chaos: 110,
   'sim-cluster': 370,

@@ -47,6 +47,7 @@ const CI: readonly Stage[] = [
   command('bundles', BUILD, () => ['node', 'tools/bundle/bundle.mjs']),
   command('format', STATIC, () => ['oxfmt', '--check', '.']),
   command('lint', STATIC, () => ['oxlint', '--type-aware', '--deny-warnings', '.']),
+  command('knip', STATIC, () => ['knip', '--no-config-hints']),
   vitest('layering', STATIC, 1),
 
   quick('unit', QUICK_COMPUTE, 'unit'),
@@ -113,7 +114,7 @@ export const STAGES: readonly Stage[] = [...CI, ...ON_DEMAND, ...ACCEPTANCE, ...
 
 /** Names for several stages. */
 export const GROUPS: Readonly<Record<string, readonly string[]>> = {
-  check: ['format', 'lint', 'types', 'layering', 'unit-changed'],
+  check: ['format', 'lint', 'types', 'knip', 'layering', 'unit-changed'],
   quick: ['unit', 'integration'],
   seeds: namesOf(CI).filter((name) => name === 'chaos' || name.startsWith('sim-')),
   ci: namesOf(CI),

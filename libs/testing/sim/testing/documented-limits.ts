@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 
 /** A row of docs/limits.md. */
-export interface DocumentedLimit {
+interface DocumentedLimit {
   /** The source file, from the root of the repository. */
   readonly path: string;
   readonly name: string;
@@ -20,7 +20,7 @@ const UNITS: Readonly<Record<string, number>> = {
 
 const page = readFileSync(new URL('../../../../docs/limits.md', import.meta.url), 'utf8');
 
-export const DOCUMENTED_LIMITS: readonly DocumentedLimit[] = Array.from(
+const DOCUMENTED_LIMITS: readonly DocumentedLimit[] = Array.from(
   page.matchAll(/^\| \[`(\w+)`\]\(\.\.\/([^)]+)\) \| ([\d,]+) ?(\w*) \|/gm),
   ([, name, path, digits, unit]) => ({
     path,
@@ -29,17 +29,10 @@ export const DOCUMENTED_LIMITS: readonly DocumentedLimit[] = Array.from(
   }),
 );
 
-/** @param id a part of the path, and the name of a limit or `*` for all: `wire/ KEY_BYTES_MAX` */
-export function findLimits(id: string): readonly DocumentedLimit[] {
-  const [part, wanted] = id.split(' ');
-  return DOCUMENTED_LIMITS.filter(
-    ({ path, name }) => path.includes(part) && (wanted === '*' || wanted === name),
-  );
-}
-
-/** The documented value of one limit. @param id see {@link findLimits} */
+/** The documented value of one limit. @param id a part of the path, and the name: `wire/ KEY_BYTES_MAX` */
 export function limitOf(id: string): number {
-  const found = findLimits(id);
+  const [part, wanted] = id.split(' ');
+  const found = DOCUMENTED_LIMITS.filter(({ path, name }) => path.includes(part) && name === wanted);
   if (found.length !== 1) throw new Error(`docs/limits.md has ${found.length} rows for ${id}`);
   return found[0].value;
 }

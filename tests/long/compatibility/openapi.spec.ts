@@ -25,7 +25,7 @@ const DOCUMENTS = Object.entries({
 type Node = Record<string, unknown>;
 
 function readBaseline(version: string, name: string): Node {
-  const path = join(import.meta.dirname, 'testdata', version, name);
+  const path = baselinePath(version, name);
   return JSON.parse(gunzipSync(readFileSync(path)).toString()) as Node;
 }
 

@@ -37,7 +37,7 @@ describe('the public API', WITH_PYTHON, () => {
 
   it('breaks only what the upgrade steps of the changelog name', () => {
     const { version } = LATEST_RELEASE;
-    const released = readFileSync(join(import.meta.dirname, 'testdata', version, 'public-api.tsv'), 'utf8');
+    const released = readFileSync(baselinePath(version, 'public-api.tsv'), 'utf8');
     const changelog = readFileSync(join(ROOT, 'CHANGELOG.md'), 'utf8');
     expect(findUnannounced(findBreaks(parseItems(released), current), changelog, version)).toEqual([]);
   });

@@ -48,6 +48,7 @@ jobs:
             operations,
             deployment,
             packages,
+            upgrade,
             runtimes,
             features,
             guides,

@@ -32,7 +32,7 @@ import {
   VALUE_BYTES_MAX,
 } from './limits.ts';
 import { EXPORTED_VERSIONS_BYTES } from './stored-rows.ts';
-import { getU53, isU53 } from './u53.ts';
+import { getU53, putU53, isU53 } from './u53.ts';
 import { scalarU32, scalarU53, scalarU8, vectorAt, verifyTable } from './verifier.ts';
 import { WRITE_WINDOW_STEP } from './write-window.ts';
 import { FINGERPRINT_BYTES } from './fingerprint.ts';
@@ -264,6 +264,11 @@ export class DataRequestReader {
   /** Write: {@link ttlMs} is the default of the keyspace. */
   ttlByDefault(index: number): boolean {
     return (this.#view.getUint8(this.#at(index) + OP.flags) & OpFlag.ttlByDefault) !== 0;
+  }
+
+  /** Corrects the time to live of a write with {@link ttlByDefault}, whose sender knew an outdated default. */
+  setTtlMs(index: number, ttlMs: number): void {
+    putU53(this.#view, this.#at(index) + OP.ttlMs, ttlMs);
   }
 
   /** Of a write: see {@link OpFlag.exceedsLimits}. */

@@ -198,7 +198,6 @@ export {
   type StepResult,
   allSteps,
   hasSmallOutcome,
-  usesDocuments,
   findEndKey,
   findRetryOf,
   countStatementReads,

@@ -65,7 +65,7 @@ export function allSteps<Step>({
 }
 
 /** Whether a transaction has a patch, a condition on fields or a required check. */
-export function usesDocuments({ checks, success, failure }: Transaction): boolean {
+function usesDocuments({ checks, success, failure }: Transaction): boolean {
   const isPatch = ({ kind }: TransactionStep): boolean => kind === StepKind.patch;
   return (
     success.some(isPatch) ||

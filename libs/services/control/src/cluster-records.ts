@@ -85,26 +85,34 @@ export class ClusterRecords<R> {
   }
 
   /**
-   * Waits until these nodes act on the records of `revision`. A node that does not get there within two seconds is skipped, because
-   * it is probably down.
+   * Waits until these nodes act on the records of `revision`. A node that does not respond within two seconds is skipped, because it
+   * is probably down.
+   *
+   * @returns the nodes that respond, but have not got there
    */
-  async spread(revision: number, nodes: readonly NodeId[], options: CallOptions): Promise<void> {
-    const read = {
-      kind: OpKind.get,
-      key: KEYSPACE_CHANGES_KEY,
-      consistency: Consistency.eventual,
-      minRevision: revision,
+  async spread(revision: number, nodes: readonly NodeId[], options: CallOptions): Promise<readonly NodeId[]> {
+    const reaches = (node: NodeId, minRevision: number): Promise<boolean> => {
+      const read = { kind: OpKind.get, key: KEYSPACE_CHANGES_KEY, consistency: Consistency.eventual };
+      return this.#execute({ ...read, node, minRevision }, capDeadline(options)).then(
+        () => true,
+        () => false,
+      );
     };
-    await Promise.allSettled(nodes.map((node) => this.#execute({ ...read, node }, capDeadline(options))));
+    const lagging = Array.from(new Set(nodes), async (node) => {
+      const [isCurrent, responds] = await Promise.all([reaches(node, revision), reaches(node, 0)]);
+      return responds && !isCurrent ? [node] : [];
+    });
+    return (await Promise.all(lagging)).flat();
   }
 
-  /**
-   * Like {@link spread}, and then waits for up to two more seconds until the range map of this client has those records too.
-   */
-  async spreadAndRefreshMap(revision: number, nodes: readonly NodeId[], options: CallOptions): Promise<void> {
-    // The map can come from any connected node.
-    const { connected = [] } = this.#transport.topology ?? {};
-    await this.spread(revision, [...new Set([...nodes, ...connected])], options);
+  /** The nodes that can accept a write to a range, or send a map to this client. */
+  listServingNodes(): readonly NodeId[] {
+    const { connected = [], ranges = [] } = this.#transport.topology ?? {};
+    return [...connected, ...ranges.flatMap(({ replicas }) => replicas)];
+  }
+
+  /** Waits for up to two seconds until this client has a new range map. */
+  async refreshMap(options: CallOptions): Promise<void> {
     const read = { kind: OpKind.get, key: KEYSPACE_CHANGES_KEY, needsNewMap: true };
     await this.#execute(read, capDeadline(options)).catch(() => undefined);
   }

@@ -287,7 +287,7 @@ export class KeyspaceAdmin implements DirectKeyspaces {
       findExceededBound(KEYSPACES_MAX, { total: count, ofTenant: count }, owner) !== undefined;
     if (staging !== undefined || !couldExceed(id)) return this.#change(record, 0, options);
     // Counting reads all records. A new map can lag, but not by a tenth of the limit.
-    await this.#records.spreadAndRefreshMap(0, [], options);
+    await this.#records.refreshMap(options);
     const mapped = this.#transport.knownKeyspaces?.keyspaceCount ?? id;
     if (!couldExceed(mapped + KEYSPACES_MAX / 10)) return this.#change(record, 0, options);
     const changes = await new ClusterRecords(this.#transport, () => true).read(KEYSPACE_CHANGES_KEY, options);
@@ -385,8 +385,14 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     const record = { ...kept, ...wanted, replication, ...(staysFull && { isFull }) };
     const revision = await this.#change(record, stored.revision, options);
     if (revision === undefined) throw new HoldfastError('HF_CONFLICT');
-    // Clients apply the default time to live, and leaderless replicas their levels. The caller's next write relies on both.
-    await this.#records.spreadAndRefreshMap(revision, listReplicaNodes(record), options);
+    // Every write that begins after this call relies on the node that accepts it.
+    const nodes = [...listReplicaNodes(record), ...this.#records.listServingNodes()];
+    const [lagging] = await this.#records.spread(revision, nodes, options);
+    if (lagging !== undefined) {
+      const detail = `the settings are stored, but node ${lagging} still applies the previous ones: repeat the change when it reaches the other nodes again`;
+      throw new HoldfastError('HF_UNAVAILABLE', { detail, outcome: 'unknown' });
+    }
+    await this.#records.refreshMap(options);
     return toKeyspaceInfo({ record, revision });
   }
 

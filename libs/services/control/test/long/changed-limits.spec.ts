@@ -1,6 +1,8 @@
 import { json, type Keyspace, type SetOptions } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
+import { rangeId } from '@holdfast/io';
 import { SimulatedCluster } from '@holdfast/sim';
+import { wallMsOfRevision } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 
 let cluster: SimulatedCluster;
@@ -27,13 +29,78 @@ describe('a changed default time to live', () => {
     }
   });
 
-  it('applies to the writes of other clients after ten seconds', async () => {
-    await cluster.settle(client.keyspaces.update('rows', { defaultTtlMs: 3000 }));
+  const WRITES = {
+    'a put': (db: DirectClient, key: string) => db.keyspace('rows').set(key, 1),
+    'an increment': (db: DirectClient, key: string) => db.keyspace('rows').increment(key),
+    'a transaction': (db: DirectClient, key: string) => db.keyspace('rows').atomic().set(key, 1).commit(),
+    'a transaction that another keyspace begins': (db: DirectClient, key: string) => {
+      const transaction = db.keyspace('default').atomic().set('a', 1);
+      transaction.in(db.keyspace('rows')).set(key, 1);
+      return transaction.commit();
+    },
+    'a patch': (db: DirectClient, key: string) => db.keyspace('rows').update(key, { a: 1 }, { create: true }),
+    'an INSERT': (db: DirectClient, key: string) =>
+      db.query('INSERT INTO rows (_key, a) VALUES ($1, 1)', [key]),
+  };
+
+  it.each(Object.entries(WRITES))('applies at once to %s of another client', async (_, write) => {
     const other = cluster.connect(1);
-    expect(await expires(other)).toBe(true);
-    await cluster.settle(client.keyspaces.update('rows', { defaultTtlMs: 0 }));
-    await cluster.pass(10_000);
-    expect(await expires(other)).toBe(false);
+    for (const [i, defaultTtlMs] of [0, 3000, 0, 60_000, 3000].entries()) {
+      await cluster.settle(client.keyspaces.update('rows', { defaultTtlMs }));
+      await cluster.settle(Promise.resolve(write(other, `key-${i}`)));
+      const { expiresAtMs, revision } = await cluster.settle(rows.get(`key-${i}`));
+      expect(expiresAtMs === undefined ? 0 : expiresAtMs - wallMsOfRevision(revision)).toBeCloseTo(
+        defaultTtlMs,
+        -3,
+      );
+    }
+  });
+
+  it('applies at once in a leaderless keyspace, and so does a limit', async () => {
+    await cluster.settle(
+      client.keyspaces.create('loose', { replication: { mode: 'leaderless' }, defaultTtlMs: 3000 }),
+    );
+    const keys = cluster.connect(1).keyspace('loose');
+    await cluster.settle(keys.set('key', 1));
+    await cluster.settle(client.keyspaces.update('loose', { defaultTtlMs: 0, valueBytesMax: 5 }));
+    await cluster.settle(keys.set('key', 2));
+    await cluster.pass(4000);
+    expect(await cluster.settle(keys.get('key'))).toMatchObject({ value: 2 });
+    await expect(cluster.settle(keys.set('key', 'too long'))).rejects.toMatchObject({
+      code: 'HF_VALUE_TOO_LARGE',
+    });
+  });
+
+  it.each([1, 2, 3])(
+    'applies at a node that has missed it, and is elected as it returns (seed %i)',
+    async (seed) => {
+      cluster = new SimulatedCluster({ seed }).startAll();
+      const [operator, other] = [cluster.connect(0), cluster.connect(1)];
+      await cluster.settle(operator.keyspaces.create('rows', { defaultTtlMs: 3000 }));
+      expect(await expires(other)).toBe(true);
+      const leader = cluster.findLeader(rangeId(1));
+      const absent = cluster.servers.find((server) => server !== leader);
+      cluster.kill(absent, 'kill');
+      await cluster.settle(operator.keyspaces.update('rows', { defaultTtlMs: 0 }));
+      cluster.kill(leader, 'kill');
+      await cluster.pass(10);
+      cluster.start(absent);
+      expect(await expires(other)).toBe(false);
+    },
+  );
+
+  it('is acknowledged while a node is down, but not while one responds without it', async () => {
+    await cluster.pass(2000);
+    const [cut, ...others] = cluster.servers.toReversed();
+    cluster.network.partition(
+      [cut.machine.host],
+      others.map(({ machine }) => machine.host),
+    );
+    await cluster.pass(5000);
+    const update = () => cluster.settle(client.keyspaces.update('rows', { defaultTtlMs: 3000 }));
+    await expect(update()).rejects.toThrow('node 3 still applies the previous ones');
+    cluster.kill(cut, 'kill');
+    expect(await update()).toMatchObject({ defaultTtlMs: 3000 });
   });
 });
 

@@ -169,6 +169,11 @@ export class Catalog implements Service {
   /** The limits of a keyspace according to this node; undefined: it has none. */
   readonly getLimits = (keyspace: number): Keyspace | undefined => this.#keyspaces.findLimits(keyspace);
 
+  /** In milliseconds; 0: none. Undefined: the keyspace does not exist, or this node has not read it yet. */
+  getDefaultTtl(keyspace: number): number | undefined {
+    return this.#keyspaces.findById(keyspace)?.record.defaultTtlMs;
+  }
+
   /** Resolves with true when every change that was complete before is known here; with false when `meta` has no leader. */
   current(): Promise<boolean> {
     const meta = this.#ranges.get(META_RANGE);

@@ -26,7 +26,7 @@ import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Turn } from '../../range/turn.ts';
 import type { Session } from '../../base/peers/session.ts';
-import { type CallHost, DataCall } from '../../base/peers/data-call.ts';
+import { type CallHost, DataCall, OpWait } from '../../base/peers/data-call.ts';
 import type { DiskSpaceMonitor } from '../../control/space/disk-space-monitor.ts';
 import { type AnswerStep, reportException } from '../../base/observer.ts';
 import { ReadExecutor } from './read-executor.ts';
@@ -43,7 +43,8 @@ import { ServedOperations } from '../../control/activity/served-operations.ts';
 import type { Transactions } from '../../control/transactions/transactions.ts';
 import type { Peers } from '../../base/peers/peers.ts';
 import type { WriteThrottle } from '../../control/space/write-throttle.ts';
-import { findQuotaExcess } from './keyspace-limits.ts';
+import { findExcess } from './keyspace-limits.ts';
+import { findTtl } from './keyspace-settings.ts';
 
 /** Maximum number of unused builders for responses. Each keeps up to one or two mebibytes. */
 const IDLE_ANSWERS_MAX = 64;
@@ -97,7 +98,7 @@ export class DataExecutor implements CallHost, Service {
   readonly #turn: Pick<Turn, 'plan'>;
   readonly #ranges: Ranges;
   readonly #onData: (call: DataCall) => void;
-  readonly #catalog: Pick<Catalog, 'leaderless' | 'feedPrefixes' | 'findFull'>;
+  readonly #catalog: Catalog;
   readonly #leaderless: Leaderless;
   readonly #reads: ReadExecutor;
   readonly #writes: WriteExecutor;
@@ -207,9 +208,7 @@ export class DataExecutor implements CallHost, Service {
       try {
         this.#start(call, op, waiter, rounds);
       } catch (error) {
-        // The operation is not in the log yet, because commands are proposed at the end of the turn.
-        this.#ranges.get(reader.rangeId(op))?.proposals.withdraw(waiter, op);
-        call.onException(op, 'request', error, 'not_applied');
+        this.#abandon(call, op, waiter, error);
       }
     }
     this.#reads.confirm(rounds);
@@ -218,11 +217,40 @@ export class DataExecutor implements CallHost, Service {
   }
 
   #start(call: DataCall, op: number, waiter: CallWriteWaiter, rounds: ReadRounds): void {
+    const { reader } = call;
+    const isOutdated = isWrite(reader.kind(op)) && findTtl(reader, op, this.#catalog) !== reader.ttlMs(op);
+    if (isOutdated) this.#dispatchWithCurrentTtl(call, op, waiter, rounds);
+    else this.#dispatch(call, op, waiter, rounds);
+  }
+
+  /** The client or this node has an outdated default time to live, so the node first reads all completed changes. */
+  #dispatchWithCurrentTtl(call: DataCall, op: number, waiter: CallWriteWaiter, rounds: ReadRounds): void {
+    const { reader } = call;
+    call.awaits(op, OpWait.node);
+    this.#catalog
+      .current()
+      .then((isCurrent) => {
+        if (!call.waitsFor(op)) return;
+        if (!isCurrent) {
+          const detail = 'the records of the keyspaces cannot be read';
+          return call.refuse(op, 'HF_UNAVAILABLE', { detail, retryAfterMs: RETRY_AFTER_MS });
+        }
+        reader.setTtlMs(op, findTtl(reader, op, this.#catalog));
+        call.awaits(op, OpWait.quorum);
+        this.#dispatch(call, op, waiter, rounds);
+      })
+      .catch((error: unknown) => this.#abandon(call, op, waiter, error));
+  }
+
+  /** The operation is not in the log yet, because commands are proposed at the end of the turn. */
+  #abandon(call: DataCall, op: number, waiter: CallWriteWaiter, error: unknown): void {
+    this.#ranges.get(call.reader.rangeId(op))?.proposals.withdraw(waiter, op);
+    call.onException(op, 'request', error, 'not_applied');
+  }
+
+  #dispatch(call: DataCall, op: number, waiter: CallWriteWaiter, rounds: ReadRounds): void {
     if (call.reader.rangeId(op) === LEADERLESS_RANGE && !isOfRange(call.reader.kind(op))) {
-      const excess = findQuotaExcess(
-        { kind: call.reader.kind(op), keyspace: call.reader.keyspaceId(op) },
-        this.#catalog,
-      );
+      const excess = this.#catalog.hasLimits ? findExcess(call.reader, op, this.#catalog) : undefined;
       // Only restores send writes beyond the limits of a leaderless keyspace.
       if (excess === undefined || call.reader.exceedsLimits(op)) this.#leaderless.execute(call, op);
       else call.refuse(op, excess.code, excess);

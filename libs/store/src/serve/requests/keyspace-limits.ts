@@ -6,7 +6,6 @@ import {
   mayCreateKey,
   OpKind,
   StepKind,
-  type Transaction,
   type TransactionStep,
   allSteps,
   writesValue,
@@ -58,7 +57,7 @@ export function findExcess(
 }
 
 /** In a companion, only new messages are refused: queues must be drained, feeds must not lose events, and locks must keep working. */
-export function findQuotaExcess(
+function findQuotaExcess(
   { kind, keyspace, needsQuota }: Pick<Written, 'kind' | 'keyspace'> & Pick<TransactionStep, 'needsQuota'>,
   keyspaces: Pick<Catalog, 'findFull'>,
 ): Excess | undefined {
@@ -66,29 +65,6 @@ export function findQuotaExcess(
   if (full === undefined || (full.id !== keyspace && needsQuota !== true)) return undefined;
   const detail = `the keys, values and messages of the keyspace ${full.name} exceed its quota of ${full.quotaBytes} bytes: delete some, or have the quota raised`;
   return { code: 'HF_KEYSPACE_FULL', detail };
-}
-
-/** Whether each patch of a transaction has the limit of its keyspace, which replicas check when they know its result. */
-export function hasLimits(
-  transaction: Transaction,
-  getLimits: (keyspace: number) => Limits | undefined,
-): boolean {
-  return allSteps(transaction).every(
-    ({ kind, keyspace, valueBytesMax }) =>
-      kind !== StepKind.patch || valueBytesMax === (getLimits(keyspace)?.valueBytesMax ?? 0),
-  );
-}
-
-/** Gives each patch the limit of its keyspace. */
-export function withLimits(
-  { checks, success, failure }: Transaction,
-  getLimits: (keyspace: number) => Limits | undefined,
-): Transaction {
-  const limited = (step: TransactionStep): TransactionStep => ({
-    ...step,
-    valueBytesMax: getLimits(step.keyspace)?.valueBytesMax,
-  });
-  return { checks, success: success.map(limited), failure: failure.map(limited) };
 }
 
 function excessOfStep(

@@ -52,6 +52,11 @@ const INDEX_RULES = `in unique and global indexes, a write adds at most ${CLAIMS
 
 const SPLIT_RETRY_MS = 250;
 
+type Keyspaces = Pick<
+  Catalog,
+  'hasLimits' | 'getLimits' | 'getDefaultTtl' | 'findFull' | 'current' | 'keyspaceName'
+>;
+
 /** Adds writes of calls to the next commands of their ranges. */
 export class WriteExecutor implements WriteProposer {
   readonly #context: Pick<
@@ -60,7 +65,7 @@ export class WriteExecutor implements WriteProposer {
   >;
   readonly #ranges: Pick<Ranges, 'wake' | 'get'>;
   readonly #diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor' | 'admits' | 'admitsDeletion'>;
-  readonly keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'findFull' | 'current' | 'keyspaceName'>;
+  readonly keyspaces: Keyspaces;
   readonly #transactions: Pick<Transactions, 'begin'>;
   readonly splits: Pick<Splits, 'request'>;
   readonly merges: Pick<Merges, 'request'>;
@@ -75,7 +80,7 @@ export class WriteExecutor implements WriteProposer {
     >,
     ranges: Pick<Ranges, 'wake' | 'get'>,
     diskSpace: Pick<DiskSpaceMonitor, 'hasSpaceFor' | 'admits' | 'admitsDeletion'>,
-    keyspaces: Pick<Catalog, 'hasLimits' | 'getLimits' | 'findFull' | 'current' | 'keyspaceName'>,
+    keyspaces: Keyspaces,
     transactions: Pick<Transactions, 'begin'>,
     { splits, merges, decisions }: Pick<WriteExecutor, 'splits' | 'merges' | 'decisions'>,
   ) {

@@ -11,10 +11,9 @@ import {
   findRetryOf,
   type Transaction,
   TTL_MS_MAX,
-  usesDocuments,
 } from '@holdfast/wire';
 import { CostError, ProgramError, verifyPrograms } from '@holdfast/expression';
-import { hasLimits, withLimits } from './keyspace-limits.ts';
+import { hasSettings, withSettings } from './keyspace-settings.ts';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import type { MutationOutcome } from '../../range/state/writes/outcome.ts';
 import { conditionInLog } from '../../log/commands/protocol-numbers.ts';
@@ -204,12 +203,11 @@ function proposeTransaction(writes: WriteProposer, write: PendingWrite): void {
     return writes.refuseByLimit(write, { code, detail: error.message });
   }
   const propose = (valid: Transaction): void => proposeSteps(writes, write, valid);
-  if (!usesDocuments(transaction)) return propose(transaction);
   const { keyspaces } = writes;
-  if (hasLimits(transaction, keyspaces.getLimits)) return propose(transaction);
-  // Either the client or this node has outdated limits.
+  if (hasSettings(transaction, keyspaces)) return propose(transaction);
+  // Either the client or this node has outdated settings.
   writes.proposeAfter(keyspaces.current(), write, (isCurrent) => {
-    if (isCurrent) propose(withLimits(transaction, keyspaces.getLimits));
+    if (isCurrent) propose(withSettings(transaction, keyspaces));
     else call.refuse(op, 'HF_UNAVAILABLE', { detail: 'the records of the keyspaces cannot be read' });
   });
 }

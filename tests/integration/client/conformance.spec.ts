@@ -651,7 +651,7 @@ describe.each(WAYS)('over %s', (way) => {
       await using direct = await connectToNodes(cluster.target);
       const name = `carts-${way.slice(0, 4)}`;
       const replication = { mode: 'leaderless', factor: 3, write: 3, read: 1, values: 'concurrent' } as const;
-      const made = await db.keyspaces.create(name, { replication });
+      const made = await db.keyspaces.create(name, { replication: { ...replication, mode: 'async' } });
       expect(made.replication).toMatchObject({ ...replication, replicas: [{}, {}, {}] });
       // It has no snapshots, so even a transaction that only reads is refused.
       const unordered = db.keyspace(name);

@@ -285,7 +285,7 @@ class Grant(TypedDict):
 class Leaderless(TypedDict):
     """The replication of a leaderless keyspace."""
 
-    mode: Literal["leaderless"]
+    mode: Literal["leaderless", "async"]
     factor: NotRequired[int]
     write: NotRequired[int]
     read: NotRequired[int]

@@ -16,7 +16,9 @@ const copies = (description: string) =>
 
 const leaderlessSchema = z
   .strictObject({
-    mode: z.enum(['leaderless']),
+    mode: z
+      .enum(['leaderless', 'async'])
+      .describe('`async` is a synonym. Responses always say `leaderless`.'),
     factor: copies('Copies of each value. Default 3.'),
     write: copies('Replicas that have a write on disk before it is acknowledged. Default 1.'),
     read: copies('Replicas that a read compares. Default 1.'),

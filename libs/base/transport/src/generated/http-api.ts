@@ -2546,7 +2546,8 @@ export type TakeRateLimitResult = {
 export type CreateKeyspaceBody = {
     /** `raft`, the default: strong. In mode `leaderless`, any replica accepts reads and writes. A keyspace keeps its kind. */
     readonly replication?: 'raft' | {
-        readonly mode: 'leaderless';
+        /** `async` is a synonym. Responses always say `leaderless`. */
+        readonly mode: 'leaderless' | 'async';
         /** Copies of each value. Default 3. From 1 to 7. */
         readonly factor?: number | undefined;
         /** Replicas that have a write on disk before it is acknowledged. Default 1. From 1 to 7. */
@@ -2631,7 +2632,8 @@ export type GetKeyspaceQuery = {
 export type UpdateKeyspaceBody = {
     /** `raft`, the default: strong. In mode `leaderless`, any replica accepts reads and writes. A keyspace keeps its kind. */
     readonly replication?: 'raft' | {
-        readonly mode: 'leaderless';
+        /** `async` is a synonym. Responses always say `leaderless`. */
+        readonly mode: 'leaderless' | 'async';
         /** Copies of each value. Default 3. From 1 to 7. */
         readonly factor?: number | undefined;
         /** Replicas that have a write on disk before it is acknowledged. Default 1. From 1 to 7. */

@@ -155,7 +155,8 @@ export function checkedSettings(settings: KeyspaceSettings): Chosen {
 
 function checkedReplication(replication: KeyspaceSettings['replication'] = 'raft'): Chosen['replication'] {
   if (replication === 'raft') return replication;
-  const { mode, factor = 3, write = 1, read = 1, values = 'latest' } = replication;
+  const mode = replication.mode === 'async' ? 'leaderless' : replication.mode;
+  const { factor = 3, write = 1, read = 1, values = 'latest' } = replication;
   const isCount = (value: number, max: number): boolean =>
     Number.isInteger(value) && value >= 1 && value <= max;
   if (mode !== 'leaderless' || !isCount(factor, LEADERLESS_REPLICAS_MAX)) {

@@ -900,19 +900,19 @@ const MembershipChange_2439 = is.object({
   replicas: REFINED['MembershipChange.replicas'],
   undrain: is.arrayOf(REFINED['NodeId']),
 });
-const Object_a7d2 = is.object({
+const Object_7989 = is.object({
   factor: is.number,
-  mode: is.oneOf("leaderless"),
+  mode: is.oneOf("async", "leaderless"),
   read: is.number,
   values: is.oneOf("concurrent", "counter", "latest", "set"),
   write: is.number,
 }, 'mode');
-const KeyspaceSettings_b385 = is.object({
+const KeyspaceSettings_a172 = is.object({
   defaultTtlMs: is.number,
   keyBytesMax: is.number,
   leaderZone: is.unicode,
   quotaBytes: is.number,
-  replication: is.union({ string: is.oneOf("raft"), object: Object_a7d2 }),
+  replication: is.union({ string: is.oneOf("raft"), object: Object_7989 }),
   retentionMs: is.number,
   valueBytesMax: is.number,
 });
@@ -1500,10 +1500,10 @@ export const CLUSTER = {
   settled: rejects({ timeoutMs: is.optional(REFINED['settled(timeoutMs)']) }),
 };
 export const KEYSPACES = {
-  create: rejects({ name: is.unicode, settings: is.optional(KeyspaceSettings_b385), options: is.optional(DefinitionOptions_d4b6) }),
+  create: rejects({ name: is.unicode, settings: is.optional(KeyspaceSettings_a172), options: is.optional(DefinitionOptions_d4b6) }),
   list: rejects({ options: is.optional(DescribeOptions_8ed8) }),
   describe: rejects({ name: is.unicode, options: is.optional(DescribeOptions_8ed8) }),
-  update: rejects({ name: is.unicode, settings: KeyspaceSettings_b385, options: is.optional(DefinitionOptions_d4b6) }),
+  update: rejects({ name: is.unicode, settings: KeyspaceSettings_a172, options: is.optional(DefinitionOptions_d4b6) }),
   delete: rejects({ name: is.unicode, options: is.optional(DefinitionOptions_d4b6) }),
   replicas: rejects({ name: is.unicode, options: is.optional(CallOptions_1bec) }),
   repair: rejects({ name: is.unicode, options: is.optional(CallOptions_1bec) }),
@@ -1617,10 +1617,10 @@ export const DIRECT_CLUSTER = {
 export const DIRECT_KEYSPACES = {
   deleted: rejects({ options: is.optional(CallOptions_1bec) }),
   purge: rejects({ name: is.unicode, options: is.optional(CallOptions_1bec) }),
-  create: rejects({ name: is.unicode, settings: is.optional(KeyspaceSettings_b385), options: is.optional(DefinitionOptions_d4b6) }),
+  create: rejects({ name: is.unicode, settings: is.optional(KeyspaceSettings_a172), options: is.optional(DefinitionOptions_d4b6) }),
   list: rejects({ options: is.optional(DescribeOptions_8ed8) }),
   describe: rejects({ name: is.unicode, options: is.optional(DescribeOptions_8ed8) }),
-  update: rejects({ name: is.unicode, settings: KeyspaceSettings_b385, options: is.optional(DefinitionOptions_d4b6) }),
+  update: rejects({ name: is.unicode, settings: KeyspaceSettings_a172, options: is.optional(DefinitionOptions_d4b6) }),
   delete: rejects({ name: is.unicode, options: is.optional(DefinitionOptions_d4b6) }),
   replicas: rejects({ name: is.unicode, options: is.optional(CallOptions_1bec) }),
   repair: rejects({ name: is.unicode, options: is.optional(CallOptions_1bec) }),

@@ -6,6 +6,7 @@ import {
   encodeKeyspaceRecord,
   endedKeyspaceKey,
   INDEX_RECORDS,
+  indexRecordInterval,
   KEYSPACE_CHANGES_KEY,
   KEYSPACE_RECORDS,
   type KeyspaceRecord,
@@ -172,6 +173,13 @@ export class Catalog implements Service {
   /** In milliseconds; 0: none. Undefined: the keyspace does not exist, or this node has not read it yet. */
   getDefaultTtl(keyspace: number): number | undefined {
     return this.#keyspaces.findById(keyspace)?.record.defaultTtlMs;
+  }
+
+  /** According to the local replica of `meta`. */
+  async hasIndex(keyspace: number): Promise<boolean> {
+    let isFound = false;
+    await this.#visitRecords(indexRecordInterval(keyspace), () => (isFound = true));
+    return isFound;
   }
 
   /** Resolves with true when every change that was complete before is known here; with false when `meta` has no leader. */

@@ -45,6 +45,7 @@ import type { Peers } from '../../base/peers/peers.ts';
 import type { WriteThrottle } from '../../control/space/write-throttle.ts';
 import { findExcess } from './keyspace-limits.ts';
 import { findTtl } from './keyspace-settings.ts';
+import { findMislabelled } from './mislabelled-json.ts';
 
 /** Maximum number of unused builders for responses. Each keeps up to one or two mebibytes. */
 const IDLE_ANSWERS_MAX = 64;
@@ -250,7 +251,9 @@ export class DataExecutor implements CallHost, Service {
 
   #dispatch(call: DataCall, op: number, waiter: CallWriteWaiter, rounds: ReadRounds): void {
     if (call.reader.rangeId(op) === LEADERLESS_RANGE && !isOfRange(call.reader.kind(op))) {
-      const excess = this.#catalog.hasLimits ? findExcess(call.reader, op, this.#catalog) : undefined;
+      const excess =
+        (this.#catalog.hasLimits ? findExcess(call.reader, op, this.#catalog) : undefined) ??
+        findMislabelled(call.reader, op);
       // Only restores send writes beyond the limits of a leaderless keyspace.
       if (excess === undefined || call.reader.exceedsLimits(op)) this.#leaderless.execute(call, op);
       else call.refuse(op, excess.code, excess);

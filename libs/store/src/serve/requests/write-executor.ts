@@ -38,6 +38,7 @@ import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
 import { refuseWhatFails } from './failed-read.ts';
 import { findExcess } from './keyspace-limits.ts';
 import { blockerOfWrite, describeWrite } from './lock-wait.ts';
+import { findMislabelled } from './mislabelled-json.ts';
 import { READ_FAILURE } from '../../range/reads.ts';
 import { RequestFingerprints } from './request-fingerprint.ts';
 import { isReadOnly } from '../../control/transactions/read-only.ts';
@@ -54,7 +55,7 @@ const SPLIT_RETRY_MS = 250;
 
 type Keyspaces = Pick<
   Catalog,
-  'hasLimits' | 'getLimits' | 'getDefaultTtl' | 'findFull' | 'current' | 'keyspaceName'
+  'hasLimits' | 'getLimits' | 'getDefaultTtl' | 'hasIndex' | 'findFull' | 'current' | 'keyspaceName'
 >;
 
 /** Adds writes of calls to the next commands of their ranges. */
@@ -106,6 +107,8 @@ export class WriteExecutor implements WriteProposer {
     }
     if (!this.#takesWrites(call, op, replica)) return;
     if (refusesTtl(call, op, reader.ttlMs(op))) return;
+    const mislabelled = findMislabelled(reader, op, replica.descriptor);
+    if (mislabelled !== undefined) return this.refuseByLimit(write, mislabelled);
     const keyspaces = this.keyspaces;
     const exceeds = keyspaces.hasLimits && findExcess(reader, op, keyspaces) !== undefined;
     if (exceeds || reader.exceedsLimits(op)) {

@@ -14,6 +14,7 @@ import {
 } from '@holdfast/wire';
 import { CostError, ProgramError, verifyPrograms } from '@holdfast/expression';
 import { hasSettings, withSettings } from './keyspace-settings.ts';
+import { isSuspect, refuseSuspect } from './mislabelled-json.ts';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import type { MutationOutcome } from '../../range/state/writes/outcome.ts';
 import { conditionInLog } from '../../log/commands/protocol-numbers.ts';
@@ -202,13 +203,29 @@ function proposeTransaction(writes: WriteProposer, write: PendingWrite): void {
     const code = error instanceof CostError ? 'HF_QUERY_TOO_LARGE' : 'HF_QUERY_INVALID';
     return writes.refuseByLimit(write, { code, detail: error.message });
   }
-  const propose = (valid: Transaction): void => proposeSteps(writes, write, valid);
+  const suspects = allSteps(transaction).filter(isSuspect);
+  if (suspects.length === 0) return proposeWithSettings(writes, write, transaction);
+  // The steps can be in other ranges, whose descriptors this node may lack.
+  const refusals = suspects.map(async (step) =>
+    refuseSuspect(step, await writes.keyspaces.hasIndex(step.keyspace)),
+  );
+  writes.proposeAfter(Promise.all(refusals), write, (found) => {
+    const refusal = found.find((one) => one !== undefined);
+    if (refusal === undefined) proposeWithSettings(writes, write, transaction);
+    else writes.refuseByLimit(write, refusal);
+  });
+}
+
+function proposeWithSettings(writes: WriteProposer, write: PendingWrite, transaction: Transaction): void {
   const { keyspaces } = writes;
-  if (hasSettings(transaction, keyspaces)) return propose(transaction);
+  if (hasSettings(transaction, keyspaces)) return proposeSteps(writes, write, transaction);
   // Either the client or this node has outdated settings.
   writes.proposeAfter(keyspaces.current(), write, (isCurrent) => {
-    if (isCurrent) propose(withSettings(transaction, keyspaces));
-    else call.refuse(op, 'HF_UNAVAILABLE', { detail: 'the records of the keyspaces cannot be read' });
+    if (isCurrent) proposeSteps(writes, write, withSettings(transaction, keyspaces));
+    else
+      write.call.refuse(write.op, 'HF_UNAVAILABLE', {
+        detail: 'the records of the keyspaces cannot be read',
+      });
   });
 }
 

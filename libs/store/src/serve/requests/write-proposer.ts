@@ -39,7 +39,7 @@ export interface WriteProposer {
   readonly splits: Pick<Splits, 'request'>;
   readonly merges: Pick<Merges, 'request'>;
   readonly decisions: Pick<DecisionLog, 'recordSplit' | 'recordMerge'>;
-  readonly keyspaces: Pick<Catalog, 'getLimits' | 'getDefaultTtl' | 'current'>;
+  readonly keyspaces: Pick<Catalog, 'getLimits' | 'getDefaultTtl' | 'hasIndex' | 'current'>;
   readonly buggify: NodeContext['buggify'];
   /** Whether a keyspace exists and is not being deleted. Undefined when this node takes it for one and cannot confirm that. */
   isInUse(keyspace: KeyspaceId): Promise<boolean | undefined>;

@@ -17,6 +17,8 @@ export interface RowWrite extends Omit<FoundRow, 'values'> {
    * or for a deletion the old one if RETURNING needs it.
    */
   readonly kind: 'insert' | 'update' | 'delete';
+  /** Of an inserted row, in milliseconds. Undefined: the default of its keyspace. */
+  readonly ttlMs?: number | 'never' | undefined;
 }
 
 export interface RowFailure {
@@ -104,6 +106,7 @@ function listInserted(
         revision: 0,
         contentType: JSON_TYPE,
         expiresAtMs: 0,
+        ttlMs: insertion.parts.rows[position].ttlMs,
         document: proposed,
       };
     if (onConflict === 'skip') return undefined;

@@ -1,11 +1,10 @@
-import { ATOMIC_ROWS_MAX, CostError, JsonText, literal, valueOfJson } from '@holdfast/expression';
-import { FieldReader } from '@holdfast/index';
-import { assert, decodeUtf8, utf8 } from '@holdfast/io';
-import { hasCode } from '@holdfast/wire';
+import { ATOMIC_ROWS_MAX, CostError } from '@holdfast/expression';
+import { assert } from '@holdfast/io';
+import { hasCode, wallMsOfRevision } from '@holdfast/wire';
+import { toInsertedRows, withSourceExpiry } from '../change/inserted-rows.ts';
 import { type PlannedStatement, planStatement } from '../change/plan-statement.ts';
 import { RESULT_CHARS_ENOUGH } from '../execute/result-size.ts';
 import type { InsertedRow, InsertSource, InsertStatement } from '../language/ast.ts';
-import { listColumnNames } from '../language/column-names.ts';
 import { QueryError } from '../language/query-error.ts';
 import { CompoundRun } from './compound-run.ts';
 import type { RequestScope } from './keyspace-reader.ts';
@@ -57,7 +56,7 @@ export class InsertSourceRun {
         for (const row of page.rows) chars += row.length;
         if (rows.length + page.rows.length > ATOMIC_ROWS_MAX || chars > RESULT_CHARS_ENOUGH)
           throw this.#tooLarge();
-        rows.push(...toRows(page.rows, insert.source));
+        rows.push(...toInsertedRows(page.rows, insert.source, wallMsOfRevision(at)));
       } while (cursor !== undefined);
       const planned = plan(rows);
       this.#scope.pacing.charge(planned.plan.steps + chars);
@@ -95,7 +94,7 @@ export class InsertSourceRun {
     const scope = this.#scope;
     assert('statement' in prepared.bound, 'the plan of an INSERT with a query is not cached');
     const insert = prepared.bound.statement as InsertStatement & { readonly source: InsertSource };
-    const { query } = insert.source;
+    const query = withSourceExpiry(insert.source);
     const request: StatementRequest = { ...scope.request, text: query.text, rowsMax: ATOMIC_ROWS_MAX + 1 };
     // The conflicts are found at the revision of the query, which therefore has to include the writes to the target.
     const granted = new Map(
@@ -111,27 +110,4 @@ export class InsertSourceRun {
     };
     return { insert, run };
   }
-}
-
-/** Values keep their text, and a missing one sets no field. */
-function toRows(results: readonly string[], { at, columns, query }: InsertSource): readonly InsertedRow[] {
-  const names = listColumnNames(query.statement);
-  const reader = new FieldReader(names.map((name) => [name]));
-  return results.map((result) => {
-    const json = utf8(result);
-    reader.read(json);
-    const texts = names.map((_, i) =>
-      reader.start(i) === -1 ? undefined : decodeUtf8(json.subarray(reader.start(i), reader.end(i))),
-    );
-    const key = texts[columns.indexOf('_key')];
-    return {
-      key: literal(at, key === undefined ? undefined : valueOfJson(key)),
-      assignments: columns.flatMap((path, i) => {
-        const text = texts[i];
-        // Without a whole document, the row fails.
-        if (path === '_key' || (text === undefined && path.length > 0)) return [];
-        return [{ path, value: literal(at, text === undefined ? undefined : new JsonText(text)) }];
-      }),
-    };
-  });
 }

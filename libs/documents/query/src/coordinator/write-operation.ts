@@ -51,13 +51,13 @@ export function toCheck({ kind, key, revision }: RowWrite): Omit<RequestedCheck,
     : { key, condition: Condition.revisionEquals, revision };
 }
 
-function toPlainWrite({ kind, key, document, contentType }: RowWrite) {
+function toPlainWrite({ kind, key, document, contentType, ttlMs }: RowWrite) {
   return kind === 'delete'
     ? { kind: OpKind.delete, key }
-    : { kind: OpKind.put, key, value: document, contentType: utf8(contentType) };
+    : { kind: OpKind.put, key, value: document, contentType: utf8(contentType), ttlMs };
 }
 
-/** The step of a transaction for a write. An inserted row gets the default time to live of its keyspace. */
+/** The step of a transaction for a write. */
 export function toStep(write: RowWrite): RequestedStep {
   const step = toPlainWrite(write);
   if (write.kind !== 'update') return step;

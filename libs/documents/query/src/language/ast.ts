@@ -182,6 +182,8 @@ export interface DeleteStatement<E = Expression> extends ChangeClauses<E> {
 export interface InsertedRow<E = Expression> {
   readonly key: E;
   readonly assignments: readonly Assignment<E>[];
+  /** In milliseconds. Undefined: the default of the keyspace. */
+  readonly ttlMs?: number | 'never' | undefined;
 }
 
 export interface InsertStatement<E = Expression> {
@@ -219,7 +221,7 @@ export interface InsertSource {
   readonly at: number;
   readonly query: ParsedQuery;
   /** What each of its columns becomes. */
-  readonly columns: readonly (JsonPath | '_key')[];
+  readonly columns: readonly (JsonPath | '_key' | '_expires_at')[];
 }
 
 /** The sets and lists include what its subqueries name. */
@@ -230,6 +232,8 @@ export interface ParsedQuery extends QueryBlock {
   /** The numbers of the parameters that it uses. */
   readonly parameters: ReadonlySet<number>;
   readonly rowColumns: ReadonlySet<ColumnName>;
+  /** Outside of its subqueries. */
+  readonly hasAggregates: boolean;
   /** The fields after `REMOVE`. */
   readonly removed: readonly Syntax[];
   /** Each once. The target of a change is the first. */

@@ -112,19 +112,24 @@ export class ChangeParser {
     return { rows: [], source: { at, query, columns } };
   }
 
-  #insertedColumns(): readonly (JsonPath | '_key')[] {
+  #insertedColumns(): InsertSource['columns'] {
     const tokens = this.#tokens;
     const { at } = tokens.peek();
     if (!tokens.tookSymbol('('))
       tokens.unexpected('the columns, such as (_key, _value) or (_key, name, age)');
     const fields: JsonPath[] = [];
     const columns = tokens.list(() => {
-      if (tokens.peek().text !== '_key' || !this.#endsColumn(1)) return this.#target('INSERT', fields, true);
+      const { text } = tokens.peek();
+      if ((text !== '_key' && text !== '_expires_at') || !this.#endsColumn(1))
+        return this.#target('INSERT', fields, true);
       tokens.take();
-      return '_key' as const;
+      return text;
     });
     tokens.expectSymbol(')');
-    if (columns.length - fields.length !== 1) tokens.fail(at, 'the columns of INSERT have _key exactly once');
+    const count = (name: string): number => columns.filter((column) => column === name).length;
+    if (count('_key') !== 1) tokens.fail(at, 'the columns of INSERT have _key exactly once');
+    if (count('_expires_at') > Number(tokens.isWord('SELECT')))
+      tokens.fail(at, 'only INSERT … SELECT has the column _expires_at, and only once');
     return columns;
   }
 
@@ -132,7 +137,7 @@ export class ChangeParser {
     return this.#tokens.isSymbol(',', ahead) || this.#tokens.isSymbol(')', ahead);
   }
 
-  #insertedRow(columns: readonly (JsonPath | '_key')[]): InsertedRow<Syntax> {
+  #insertedRow(columns: InsertSource['columns']): InsertedRow<Syntax> {
     const tokens = this.#tokens;
     const { at } = tokens.peek();
     tokens.expectSymbol('(');
@@ -142,7 +147,9 @@ export class ChangeParser {
       tokens.fail(at, `a row has ${values.length} values for ${columns.length} columns`);
     return {
       key: values[columns.indexOf('_key')],
-      assignments: columns.flatMap((path, i) => (path === '_key' ? [] : [{ path, value: values[i] }])),
+      assignments: columns.flatMap((path, i) =>
+        typeof path === 'string' ? [] : [{ path, value: values[i] }],
+      ),
     };
   }
 

@@ -128,6 +128,7 @@ class StatementParser {
       subqueries,
       parameters,
       rowColumns,
+      hasAggregates: this.#expressions.aggregates > 0,
       removed,
       keyspaces: [...this.#keyspaces],
     };

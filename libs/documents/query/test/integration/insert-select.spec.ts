@@ -133,3 +133,42 @@ it('obeys the schemas of its source and of its target', () =>
     });
     expect(await client.keyspace('copy').count()).toBe(0);
   }));
+
+it('copies a row that expires only if the statement says what becomes of its expiry', () =>
+  withUsers(3, async (client) => {
+    await client.keyspaces.update('copy', { defaultTtlMs: 5000 });
+    const users = client.keyspace('users');
+    await users.set('u1', { n: 1, tags: ['a'] }, { ttlMs: 60_000 });
+    for (const rest of [
+      'SELECT * FROM users',
+      '(_key, n) SELECT _key, n FROM users ORDER BY n DESC LIMIT 2',
+      '(_key, n) SELECT a._key, b.n FROM users a JOIN users b ON b._key = a._key',
+      '(a, b, _key) SELECT * FROM users, UNNEST(tags) AS tag',
+      '(_key) SELECT tag FROM users, UNNEST(tags) AS tag',
+      '(_key) SELECT DISTINCT ON (n) _key FROM users ORDER BY n',
+    ]) {
+      const insert = `INSERT INTO copy ${rest}`;
+      await expect(client.query(insert).changes(), insert).rejects.toThrow('add the column _expires_at');
+      await expect(client.transact([insert]), insert).rejects.toThrow('add the column _expires_at');
+    }
+    await expect(
+      client.query('INSERT INTO copy (_key, _expires_at) SELECT _key, n FROM users').changes(),
+    ).rejects.toThrow('must be a time');
+    await expect(
+      client.query("INSERT INTO copy (_key, _expires_at) VALUES ('a', NULL)").changes(),
+    ).rejects.toThrow('only INSERT … SELECT');
+    expect(await client.keyspace('copy').count({ prefix: '' })).toBe(0);
+
+    await client.query(
+      "INSERT INTO copy (_key, _value, _expires_at) SELECT _key, _value, _expires_at FROM users WHERE _key < 'u2'",
+    );
+    await client.transact([
+      "INSERT INTO copy (_key, _expires_at) SELECT 'never', NULL FROM users WHERE _key = 'u1'",
+    ]);
+    await client.query("INSERT INTO copy SELECT * FROM users WHERE _key = 'u2'");
+    await client.query("INSERT INTO copy (_key, n) SELECT 'count', COUNT(*) FROM users");
+    const { expiresAtMs } = await users.get('u1');
+    const copies = await client.keyspace('copy').getMany(['u0', 'never', 'u1', 'u2', 'count']);
+    const laterSeconds = copies.map((row) => Math.round((row.expiresAtMs - expiresAtMs) / 1000) + 0);
+    expect(laterSeconds).toEqual([Number.NaN, Number.NaN, 0, -55, -55]);
+  }));

@@ -1,0 +1,77 @@
+/** The results of the query of an `INSERT … SELECT`, as the rows of `VALUES`. */
+import { JsonText, literal, valueOfJson } from '@holdfast/expression';
+import { FieldReader, parseInstant } from '@holdfast/index';
+import { decodeUtf8, utf8 } from '@holdfast/io';
+import { EVERYTHING, type InsertedRow, type InsertSource, type ParsedQuery } from '../language/ast.ts';
+import { listColumnNames } from '../language/column-names.ts';
+import { QueryError } from '../language/query-error.ts';
+
+/** The name of the column that no statement has written. */
+const SOURCE_EXPIRY = '\0';
+
+/**
+ * The query to run. If each result is a row of its first keyspace, and the statement does not say what becomes of that row's expiry,
+ * it has a further column with it.
+ */
+export function withSourceExpiry({ at, query, columns }: InsertSource): ParsedQuery {
+  const { statement } = query;
+  if (columns.includes('_expires_at') || (statement.kind !== 'select' && statement.kind !== 'join'))
+    return query;
+  const isMerged = statement.distinct || statement.groupBy.length > 0 || statement.having !== undefined;
+  if (isMerged || query.hasAggregates) return query;
+  if (statement.kind === 'join' && statement.tables[0]?.kind !== 'keyspace') return query;
+  const place = statement.kind === 'join' ? { table: 0 } : {};
+  const expression = { kind: 'column', at, name: '_expires_at', isQualified: true, ...place } as const;
+  const name = statement.kind === 'select' ? statement.unnest?.name : undefined;
+  const element =
+    name === undefined ? [] : [{ name, expression: { kind: 'variable', at, variable: 0, name } as const }];
+  const items = [...(statement.items ?? [...EVERYTHING, ...element]), { name: SOURCE_EXPIRY, expression }];
+  return { ...query, statement: { ...statement, items } };
+}
+
+/**
+ * Values keep their text, and a missing one sets no field.
+ *
+ * @param results of {@link withSourceExpiry}
+ * @param nowMs the time of their revision
+ * @throws QueryError if a row would lose its expiry, or `_expires_at` is no time
+ */
+export function toInsertedRows(
+  results: readonly string[],
+  { at, columns, query }: InsertSource,
+  nowMs: number,
+): readonly InsertedRow[] {
+  const names = [...listColumnNames(query.statement), SOURCE_EXPIRY];
+  const reader = new FieldReader(names.map((name) => [name]));
+  const toTtl = (text = 'null'): InsertedRow['ttlMs'] => {
+    const value = valueOfJson(text);
+    if (value === null) return 'never';
+    const instant = typeof value === 'string' ? parseInstant(value) : undefined;
+    if (instant === undefined) throw new QueryError(query.text, at, '_expires_at must be a time or NULL');
+    return Math.max(1, instant.ms - nowMs);
+  };
+  return results.map((result) => {
+    const json = utf8(result);
+    reader.read(json);
+    const texts = names.map((_, i) =>
+      reader.start(i) === -1 ? undefined : decodeUtf8(json.subarray(reader.start(i), reader.end(i))),
+    );
+    if (toTtl(texts.at(-1)) !== 'never')
+      throw new QueryError(
+        query.text,
+        at,
+        'a selected row expires: add the column _expires_at to the INSERT, and select _expires_at to keep the expiry, or NULL for none',
+      );
+    const key = texts[columns.indexOf('_key')];
+    return {
+      key: literal(at, key === undefined ? undefined : valueOfJson(key)),
+      ttlMs: columns.includes('_expires_at') ? toTtl(texts[columns.indexOf('_expires_at')]) : undefined,
+      assignments: columns.flatMap((path, i) => {
+        const text = texts[i];
+        // Without a whole document, the row fails.
+        if (typeof path === 'string' || (text === undefined && path.length > 0)) return [];
+        return [{ path, value: literal(at, text === undefined ? undefined : new JsonText(text)) }];
+      }),
+    };
+  });
+}

@@ -400,13 +400,6 @@ describe.each(WAYS)('over %s', (scheme) => {
     expect(await done('keyspace', 'list')).toMatch(
       new RegExp(`${name} +active +0 +0B +3600000 +99 +none +default`),
     );
-    writeFileSync(file('permanent.ndjson'), '{"key":"kept","text":"x"}\n');
-    await done('import', file('permanent.ndjson'), '--keyspace', name);
-    const kept: unknown = JSON.parse(
-      (await holdfast('export', '-', '--keyspace', name, '--prefix', 'kept')).out,
-    );
-    expect(kept).toMatchObject({ key: 'kept' });
-    expect(kept).not.toHaveProperty('expires_at');
     expect(await done('keyspace', 'status', name)).toMatch(/^NODE .*(\n\d .*){3}\n$/);
     expect(await holdfast('keyspace', 'delete', name)).toMatchObject({
       code: 2,
@@ -414,6 +407,37 @@ describe.each(WAYS)('over %s', (scheme) => {
     });
     expect(await done('keyspace', 'delete', name, '--yes')).toContain('deleting');
     expect((await holdfast('keyspace', 'describe', name)).code).toBe(3);
+  });
+
+  it('imports with the default time to live, unless a row has an expiry of its own or says that it has none', async () => {
+    const keyspace = ['--keyspace', `expiring-${scheme.length}`];
+    await done('keyspace', 'create', keyspace[1], '--default-ttl', '1h');
+    const files = {
+      'written.ndjson':
+        '{"key":"default/written","text":"x"}\n{"key":"never/null","text":"x","expires_at":null}\n',
+      'exported.ndjson': '{"key":"never/exported","revision":7,"text":"x"}\n',
+      'written.csv': 'key,value\ndefault/csv,x\n',
+      'exported.csv': 'key,value,content_type,encoding,expires_at\nnever/csv,x,,,\n',
+      'documents.csv': 'id,n\ndefault/document,1\n',
+    };
+    for (const [name, text] of Object.entries(files)) {
+      writeFileSync(file(name), text);
+      const key = name === 'documents.csv' ? ['--key', 'id'] : [];
+      expect(await holdfast('import', file(name), ...keyspace, ...key)).toMatchObject({ code: 0 });
+    }
+    const rows = (await holdfast('export', '-', ...keyspace)).out
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line));
+    expect(rows).toHaveLength(6);
+    for (const row of rows)
+      expect([row.key, 'expires_at' in row]).toEqual([row.key, row.key.startsWith('default/')]);
+    expect(
+      await holdfast('export', '-', ...keyspace, '--prefix', 'default/doc', '--key', 'id'),
+    ).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('"default/document" expires'),
+    });
   });
 
   it('imports a time of expiry', async () => {

@@ -152,7 +152,7 @@ it('rejects options that would be ignored, and keys that would collide', async (
   await expect(keyv.set({ id: 1 } as never, 1)).rejects.toThrow('HF_KEY_INVALID');
 });
 
-it('no adapter takes the default time to live of its keyspace for "never"', async () => {
+it('an adapter takes the default time to live of its keyspace only where that cannot mean "never"', async () => {
   await client.keyspaces.create('expiring', { defaultTtlMs: MINUTE_MS });
   const options = { client, keyspace: 'expiring' };
   const storage = createStorage({ driver: holdfastDriver(options) });
@@ -161,9 +161,11 @@ it('no adapter takes the default time to live of its keyspace for "never"', asyn
     await createKeyv(undefined, options).set(`six ${ttl}`, 1, ttl);
     await storage.setItem(`item ${ttl}`, 1, { ttl });
   }
-  const expiries: unknown[] = [];
-  for await (const { expiresAtMs } of client.keyspace('expiring', bytes).scan()) expiries.push(expiresAtMs);
-  expect(expiries).toEqual(Array.from({ length: 9 }));
+  const rows = await Array.fromAsync(client.keyspace('expiring', bytes).scan());
+  expect(rows).toHaveLength(9);
+  expect(rows.filter(({ expiresAtMs }) => expiresAtMs !== undefined).map(({ key }) => key)).toEqual([
+    'unstorage/item undefined',
+  ]);
 });
 
 it('keeps the namespaces of createKeyv apart under cacheable', async () => {

@@ -12,7 +12,9 @@ export function toRow(key: Uint8Array, value: KvValue, line: number, expiresAtMs
     contentType: Buffer.from(contentType).toString('latin1'),
     // Longer times are as good as none, and the cluster rejects them.
     expiresAtMs:
-      expiresAtMs !== undefined && expiresAtMs - Date.now() <= TTL_MS_MAX ? expiresAtMs : undefined,
+      expiresAtMs !== undefined && expiresAtMs - Date.now() <= TTL_MS_MAX
+        ? expiresAtMs
+        : Number.POSITIVE_INFINITY,
   };
   return { entry, line };
 }

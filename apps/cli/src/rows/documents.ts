@@ -36,7 +36,7 @@ export async function* toRows(
 
 /** The document of a row, with its key in a field. @throws UsageError when an import would not give the same row */
 export function toDocument(
-  { key: keyBytes, bytes, contentType }: Row,
+  { key: keyBytes, bytes, contentType, expiresAtMs }: Row,
   field: string,
   format: Format,
 ): string {
@@ -46,6 +46,10 @@ export function toDocument(
   const name = JSON.stringify(keyBytes.toString());
   if (key === undefined || !text.startsWith('{'))
     throw new UsageError(`the row ${name} is not a JSON object with a key of text: export it without --key`);
+  if (expiresAtMs !== undefined)
+    throw new UsageError(
+      `the row ${name} expires, which a plain document cannot say: export it without --key, or use holdfast query --format`,
+    );
   // CSV has no paths: an import looks for a column with the whole name.
   const isColumn = format === 'csv';
   const stored = isColumn ? listMembers(text)?.get(field) : findField(text, field);

@@ -53,7 +53,7 @@ describe('a row', () => {
         const back = toEntry(parseVerbatimJson(JSON.stringify(jsonRow(one, exact))) as JsonRow);
         expect(back.key.equals(one.key)).toBe(true);
         expect(back.contentType).toBe(one.contentType);
-        expect(back.expiresAtMs).toBe(one.expiresAtMs);
+        expect(back.expiresAtMs).toBe(one.expiresAtMs ?? Number.POSITIVE_INFINITY);
         expect(sameValue(back.bytes, one.bytes, exact ? '' : one.contentType)).toBe(true);
       }),
     );

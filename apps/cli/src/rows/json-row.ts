@@ -11,7 +11,7 @@ export interface JsonRow {
   readonly key?: string;
   readonly key_base64url?: string;
   readonly revision?: number;
-  /** Time of expiry; absent or null = never. */
+  /** Time of expiry; null = never. Absent: never for an exported row, which has a revision, and otherwise the default of the keyspace. */
   readonly expires_at?: string | null;
   /** The id of the lease of the key. Such a row is not imported, because it would become permanent. */
   readonly lease?: number;
@@ -80,7 +80,7 @@ export function toEntry(row: JsonRow): Entry {
     text,
     base64,
     content_type: type,
-    expires_at: expiresAt = null,
+    expires_at: expiresAt = row.revision === undefined ? undefined : null,
   } = row;
   if ((key === undefined) === (keyBase64 === undefined))
     throw new RowError('it needs exactly one of key and key_base64url');
@@ -96,7 +96,12 @@ export function toEntry(row: JsonRow): Entry {
         ? [encodeText('text', text), 'text/plain; charset=utf-8']
         : [decodeBase64('base64', base64), ''];
   if (type !== undefined && typeof type !== 'string') throw new RowError('content_type is not a string');
-  const expiresAtMs = expiresAt === null ? undefined : parseTime(expiresAt);
+  const expiresAtMs =
+    expiresAt === null
+      ? Number.POSITIVE_INFINITY
+      : expiresAt === undefined
+        ? undefined
+        : parseTime(expiresAt);
   if (Number.isNaN(expiresAtMs))
     throw new RowError('expires_at is not a valid time such as 2030-01-31T12:00:00Z');
   return { key: keyBytes, bytes, contentType: type ?? typeOfForm, expiresAtMs };

@@ -104,9 +104,9 @@ async function* readCsv(input: Readable, { delimiter, encoding }: CsvDialect) {
 }
 
 function entryOfCsv(row: CsvRow): Entry {
-  const { key, value, content_type: type = '', encoding = '', expires_at: expiresAt = '' } = row;
+  const { key, value, content_type: type = '', encoding = '', expires_at: expiresAt } = row;
   if (key === undefined || value === undefined) throw new RowError('it needs the columns key and value');
-  const expiry = expiresAt === '' ? {} : { expires_at: expiresAt };
+  const expiry = expiresAt === undefined ? {} : { expires_at: expiresAt || null };
   if (encoding === '')
     return toEntry({ key, text: value, content_type: type || 'text/plain; charset=utf-8', ...expiry });
   if (encoding !== 'base64') throw new RowError('encoding is neither empty nor base64');

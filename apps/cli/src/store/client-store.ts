@@ -216,13 +216,14 @@ export class ClientStore implements AsyncDisposable {
   /** Undefined when the entry is left to a batch: it does not expire, or a gateway is used, which takes only durations. */
   async #putWithExactExpiry(keyspace: string, entry: Entry): Promise<HoldfastError | 'written' | undefined> {
     const { key, bytes: value, contentType, expiresAtMs, idempotencyKey } = entry;
+    if (expiresAtMs === undefined || !Number.isFinite(expiresAtMs)) return undefined;
     // The nodes would take it as a time, but a file must not depend on the kind of connection.
-    if (expiresAtMs !== undefined && expiresAtMs - Date.now() > TTL_MS_MAX) {
-      const detail = `expires_at is more than ${(TTL_MS_MAX / DAY_MS).toLocaleString('en-US')} days away; a row without it never expires`;
+    if (expiresAtMs - Date.now() > TTL_MS_MAX) {
+      const detail = `expires_at is more than ${(TTL_MS_MAX / DAY_MS).toLocaleString('en-US')} days away; write null for a row that never expires`;
       return new HoldfastError('HF_BAD_REQUEST', { detail });
     }
     // A batch reports an invalid content type.
-    if (expiresAtMs === undefined || !/^[ -~]*$/.test(contentType)) return undefined;
+    if (!/^[ -~]*$/.test(contentType)) return undefined;
     const put = { kind: OpKind.put, keyspace, key, value, contentType: Buffer.from(contentType) };
     try {
       await this.#execute({

@@ -83,14 +83,15 @@ export interface Entry {
   readonly key: Buffer;
   readonly bytes: Buffer;
   readonly contentType: string;
-  /** Time of expiry, in milliseconds since 1970; undefined = never, also in a keyspace with a default time to live. */
+  /** Time of expiry, in milliseconds since 1970; infinite = never; undefined = the default of the keyspace. */
   readonly expiresAtMs?: number | undefined;
   readonly idempotencyKey?: string | undefined;
 }
 
 /** The remaining time to live of an entry, in milliseconds, at least 1. */
-export function toTtlMs({ expiresAtMs }: Entry): number | 'never' {
-  return expiresAtMs === undefined ? 'never' : Math.max(1, expiresAtMs - Date.now());
+export function toTtlMs({ expiresAtMs }: Entry): number | 'never' | undefined {
+  if (expiresAtMs === undefined) return undefined;
+  return Number.isFinite(expiresAtMs) ? Math.max(1, expiresAtMs - Date.now()) : 'never';
 }
 
 export function hasExpired({ expiresAtMs = Number.POSITIVE_INFINITY }: Entry): boolean {

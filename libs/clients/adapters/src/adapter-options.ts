@@ -32,15 +32,15 @@ export function keyText(key: string | number): string {
 
 /**
  * The `ttlMs` of a write. Other libraries allow fractions, and use 0, `Infinity` or a huge number for "never".
- * No time to live means the same, not the default of the keyspace, because Keyv 6 passes none for 0 and `Infinity`.
+ * Without a time to live, the default of the keyspace applies.
  *
  * @throws HoldfastError `HF_BAD_REQUEST` for what is not a number
  */
 export function toTtl(ms: number | undefined): SetOptions['ttlMs'] {
-  if (ms === undefined || ms === 0) return 'never';
+  if (ms === undefined) return undefined;
   if (typeof ms !== 'number' || Number.isNaN(ms))
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'a time to live must be a number' });
-  return ms > TTL_MS_MAX ? 'never' : Math.ceil(ms);
+  return ms === 0 || ms > TTL_MS_MAX ? 'never' : Math.ceil(ms);
 }
 
 /** Checks the default time to live of an adapter. An invalid one would be ignored, and entries would never expire. */

@@ -87,7 +87,8 @@ export class HoldfastStore extends EventEmitter {
 
   /** @param ttl in milliseconds. Without one, with 0 and above ten years, the entry does not expire */
   async set(key: string, value: unknown, ttl?: number): Promise<boolean> {
-    const ttlMs = toTtl(ttl);
+    // Keyv passes no time to live for "never" too, so the default of the keyspace must not apply.
+    const ttlMs = toTtl(ttl ?? 0);
     if (ttl !== undefined && ttl < 0) {
       await this.delete(key);
     } else if (typeof value === 'string') {

@@ -18,7 +18,7 @@ export interface HoldfastDriverOptions extends ConnectOptions {
   readonly keyspace?: string | undefined;
   /** Before every key: `clear` deletes nothing else. Default `unstorage/`. */
   readonly prefix?: string | undefined;
-  /** Time to live of items in seconds, unless a call has its own `ttl`. Default: no expiry; likewise above ten years. */
+  /** Time to live of items in seconds, unless a call has its own `ttl`. Default: that of the keyspace. 0, or above ten years: no expiry. */
   readonly ttl?: number | undefined;
   /** Ignored. Nitro passes the whole configuration of a mount, which includes the name of its driver. */
   readonly driver?: string | undefined;

@@ -1,5 +1,5 @@
 /** The results of the query of an `INSERT … SELECT`, as the rows of `VALUES`. */
-import { JsonText, literal, valueOfJson } from '@holdfast/expression';
+import { JsonText, literal, UnnestVariable, valueOfJson } from '@holdfast/expression';
 import { FieldReader, parseInstant } from '@holdfast/index';
 import { decodeUtf8, utf8 } from '@holdfast/io';
 import { EVERYTHING, type InsertedRow, type InsertSource, type ParsedQuery } from '../language/ast.ts';
@@ -24,7 +24,9 @@ export function withSourceExpiry({ at, query, columns }: InsertSource): ParsedQu
   const expression = { kind: 'column', at, name: '_expires_at', isQualified: true, ...place } as const;
   const name = statement.kind === 'select' ? statement.unnest?.name : undefined;
   const element =
-    name === undefined ? [] : [{ name, expression: { kind: 'variable', at, variable: 0, name } as const }];
+    name === undefined
+      ? []
+      : [{ name, expression: { kind: 'variable', at, variable: UnnestVariable.element, name } as const }];
   const items = [...(statement.items ?? [...EVERYTHING, ...element]), { name: SOURCE_EXPIRY, expression }];
   return { ...query, statement: { ...statement, items } };
 }

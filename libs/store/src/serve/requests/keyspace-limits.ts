@@ -5,7 +5,7 @@ import {
   type Keyspace,
   mayCreateKey,
   OpKind,
-  StepKind,
+  type StepKind,
   type TransactionStep,
   allSteps,
   writesValue,

@@ -15,6 +15,8 @@ interface Bundle {
   readonly entry: Readonly<Record<string, string>>;
   readonly page: string;
   readonly types: boolean;
+  /** Whether some of its entries also run outside of Node.js. */
+  readonly isPortable?: boolean;
 }
 
 const BUNDLES: Readonly<Record<string, Bundle>> = {
@@ -36,6 +38,7 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
       'sync-worker': 'libs/clients/client/src/platform/sync/sync-worker.ts',
     },
     page: 'libs/clients/client/README.md',
+    isPortable: true,
     types: true,
   },
   '@holdfast/testing': {
@@ -46,6 +49,7 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   '@holdfast/sdk': {
     entry: { index: 'sdks/typescript/src/index.ts' },
     page: 'sdks/typescript/README.md',
+    isPortable: true,
     types: true,
   },
   holdfast: {
@@ -161,13 +165,14 @@ async function bundleServers(servers: Package): Promise<void> {
   cpSync(join(ROOT, 'apps', 'admin', 'dist', 'web'), join(dist, 'web'), { recursive: true });
 }
 
-function inputOptions({ name, entry, installed }: Package): InputOptions {
+function inputOptions({ name, entry, installed, isPortable = false }: Package): InputOptions {
   return {
     cwd: ROOT,
     input: Object.fromEntries(Object.entries(entry).map(([output, source]) => [output, join(ROOT, source)])),
-    platform: 'node',
+    // For Node.js, Rolldown always imports `node:module`, which browsers lack.
+    platform: isPortable ? 'neutral' : 'node',
     tsconfig: TSCONFIG,
-    external: installed.map((dependency) => new RegExp(`^${dependency}(/|$)`)),
+    external: [/^node:/, ...installed.map((dependency) => new RegExp(`^${dependency}(/|$)`))],
     resolve: { conditionNames: ['holdfast-source', 'node', 'import', 'default'] },
     treeshake: { moduleSideEffects: (id) => !DEFINITIONS.test(id) },
     checks: { pluginTimings: false },

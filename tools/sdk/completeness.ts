@@ -20,6 +20,8 @@ const HARMLESS = [
   /Response examples can currently only be generated/,
   // It refers to a schema that admits any JSON value.
   /Failed to get the schema name: null$/,
+  // The page of a PHP method with such a parameter then has no example value.
+  /Type mixed not handled properly in setParameterExampleValue$/,
 ];
 
 const normalize = (name: string): string => name.replaceAll('_', '').toLowerCase();

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import type { GatewayClient } from '@holdfast/client';
 import { freePorts } from '@holdfast/launcher';
-import { build } from 'tsdown';
+import { build } from 'rolldown';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
 import { denoBinary } from '../../../tools/deno/deno-programs.ts';
@@ -65,19 +65,17 @@ async function writeEntry(code: string): Promise<string> {
 
 /** One minified module, as the bundler of an application makes it from the installed package. */
 async function bundle(entry: string, conditions: readonly string[]): Promise<string> {
-  await build({
-    config: false,
+  const { output } = await build({
     cwd: stranger.directory,
-    entry: { bundle: entry },
+    input: entry,
     platform: 'browser',
-    target: 'es2024',
-    dts: false,
-    minify: true,
-    logLevel: 'error',
-    deps: { alwaysBundle: (id) => !id.startsWith('node:'), neverBundle: [/^node:/] },
-    inputOptions: { resolve: { conditionNames: [...conditions, 'import', 'default'] } },
+    transform: { target: 'es2024' },
+    external: /^node:/,
+    resolve: { conditionNames: [...conditions, 'import', 'default'] },
+    output: { minify: true },
+    write: false,
   });
-  const code = await readFile(inProject('dist/bundle.js'), 'utf8');
+  const [{ code }] = output;
   if (!conditions.includes('node')) expect(code).not.toMatch(/["'`]node:/);
   return code;
 }

@@ -1,5 +1,5 @@
 import { join, relative } from 'node:path';
-import { build } from 'tsdown';
+import { build } from 'rolldown';
 import { expect, it } from 'vitest';
 
 const ROOT = join(import.meta.dirname, '../../..');
@@ -16,34 +16,20 @@ const SERVER_SIDE = [
 
 /** The modules that are loaded with these entries. Libraries only define things, as `packages/bundle-packages.ts` declares too. */
 async function listLoadedModules(...entry: string[]): Promise<readonly string[]> {
-  const modules: string[] = [];
-  await build({
-    config: false,
+  const { output } = await build({
     cwd: ROOT,
-    entry,
-    write: false,
-    clean: false,
-    dts: false,
-    logLevel: 'error',
+    input: entry,
+    platform: 'node',
     tsconfig: join(ROOT, 'tsconfig.nest.json'),
-    deps: { alwaysBundle: [/^@holdfast\//] },
-    inputOptions: {
-      resolve: { conditionNames: ['holdfast-source', 'node', 'import', 'default'] },
-      treeshake: { moduleSideEffects: (id: string) => !/\/libs\/([^/]+\/){1,2}src\//.test(id) },
-    },
-    plugins: {
-      name: 'modules',
-      generateBundle(_options, bundle) {
-        const chunks = Object.values(bundle).filter((file) => file.type === 'chunk');
-        const loaded = new Set(chunks.filter(({ isEntry }) => isEntry));
-        for (const { imports, moduleIds } of loaded) {
-          modules.push(...moduleIds.map((id) => relative(ROOT, id)));
-          for (const chunk of chunks) if (imports.includes(chunk.fileName)) loaded.add(chunk);
-        }
-      },
-    },
+    resolve: { conditionNames: ['holdfast-source', 'node', 'import', 'default'] },
+    treeshake: { moduleSideEffects: (id) => !/\/libs\/([^/]+\/){1,2}src\//.test(id) },
+    write: false,
   });
-  return modules;
+  const chunks = output.filter((file) => file.type === 'chunk');
+  const loaded = new Set(chunks.filter(({ isEntry }) => isEntry));
+  for (const { imports } of loaded)
+    for (const chunk of chunks) if (imports.includes(chunk.fileName)) loaded.add(chunk);
+  return [...loaded].flatMap(({ moduleIds }) => moduleIds.map((id) => relative(ROOT, id)));
 }
 
 it('an application that connects over HTTP loads nothing of what a gateway runs', async () => {

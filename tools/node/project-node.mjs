@@ -2,7 +2,7 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync, mkdtempSync, realpathSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
-import { dirname, join } from 'node:path';
+import { delimiter, dirname, join } from 'node:path';
 
 /** Oldest version that runs the servers and scripts. */
 export const NODE_OLDEST = [24, 11, 0];
@@ -53,9 +53,10 @@ export function bringNode(cache) {
 export function npm(args, options) {
   // npm's own entry when npm started us: it is certain to exist and to be the version the user chose.
   const entry = process.env.npm_execpath;
-  return entry?.endsWith('npm-cli.js')
-    ? spawnSync(process.execPath, [entry, ...args], options)
-    : spawnSync('npm', args, options);
+  if (entry?.endsWith('npm-cli.js')) return spawnSync(process.execPath, [entry, ...args], options);
+  // The first Node.js on the path can be one that does not run here.
+  const PATH = [dirname(process.execPath), process.env.PATH ?? ''].join(delimiter);
+  return spawnSync('npm', args, { ...options, env: { ...process.env, PATH } });
 }
 
 /** @param given such as `v26.10.0` */

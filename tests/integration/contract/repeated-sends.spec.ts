@@ -85,6 +85,13 @@ describe('a client behind a proxy that sends every write twice', () => {
     expect((await counters.get('hits'))?.value).toBe(100);
   });
 
+  it('takes the units of a rate limit once', async () => {
+    const results = [];
+    for (let i = 0; i < 4; i++) results.push(await db.rateLimit('login', { limit: 3, periodMs: 3_600_000 }));
+    expect(results.map(({ allowed, remaining }) => allowed && remaining)).toEqual([2, 1, 0, false]);
+    expect(results[3].retryAfterMs).toBeCloseTo(1_200_000, -5);
+  });
+
   it('commits once, and removes a range once', async () => {
     const rows = db.keyspace<number>('default');
     await rows.setMany(Array.from({ length: 30 }, (_, i) => [`row/${i}`, i] as const));

@@ -285,11 +285,8 @@ export interface Coordination {
   runSchedule(schedule: Named, options?: RequestOptions): Promise<{ readonly id: string }>;
   listSchedules(request: ListQueuesRequest, options?: RequestOptions): Promise<SchedulePage>;
 
-  /**
-   * Takes units of a rate limit. A denied request takes nothing. One that is repeated after a lost response can take its units
-   * twice.
-   */
-  take(request: RateLimitRequest, options?: RequestOptions): Promise<RateLimitResult>;
+  /** Takes units of a rate limit. A denied request takes nothing. */
+  take(request: RateLimitRequest, options?: WriteOptions): Promise<RateLimitResult>;
   /** Whether this request would be allowed, without taking anything. */
   inspectRateLimit(request: RateLimitRequest, options?: RequestOptions): Promise<RateLimitResult>;
   /** Replenishes all units of the name, at each of its rates. */

@@ -93,7 +93,7 @@ export class Coordinator implements Coordination {
     this.#leases = new Leases(this.#directory);
     this.#locks = new Locks(this.#directory, this.#leases, transport.clock, random);
     this.#queues = new Queues(transport, this.#directory, random);
-    this.#rateLimits = new RateLimits(this.#directory);
+    this.#rateLimits = new RateLimits(this.#directory, kernels);
     this.#schedules = new Schedules(this.#directory, audit);
   }
 
@@ -243,8 +243,8 @@ export class Coordinator implements Coordination {
     return this.#run([name], options, (call) => this.#rateLimits.reset(name, call));
   }
 
-  take(request: RateLimitRequest, options?: RequestOptions): Result<'take'> {
-    return this.#run([request], options, (call) => this.#rateLimits.take(request, call));
+  take(request: RateLimitRequest, options?: WriteOptions): Result<'take'> {
+    return this.#run([request], options, (call) => this.#rateLimits.take(request, call, options));
   }
 
   putSchedule(...[request, options]: Parameters<Coordination['putSchedule']>): Result<'putSchedule'> {

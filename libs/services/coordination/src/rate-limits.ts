@@ -2,9 +2,9 @@
  * The generic cell rate algorithm (ITU-T I.371, annex A, "virtual scheduling"). The state of a rate limit is one number, its
  * theoretical arrival time: the moment at which all units that were taken will have been replenished. Times are in microseconds.
  */
-import { utf8 } from '@holdfast/io';
+import { type Kernels, utf8 } from '@holdfast/io';
 import { encodeFieldCondition } from '@holdfast/query';
-import type { Named } from '@holdfast/transport';
+import { computeFingerprint, type Named, toAttemptKey } from '@holdfast/transport';
 import {
   badRequest,
   OpKind,
@@ -13,7 +13,7 @@ import {
   TRANSACTION_STEPS_MAX,
   wallMsOfRevision,
 } from '@holdfast/wire';
-import type { RateLimitRequest, RateLimitResult } from './coordination.ts';
+import type { RateLimitRequest, RateLimitResult, WriteOptions } from './coordination.ts';
 import { checkInteger, checkName, DELAY_MS_MAX } from './limits.ts';
 import { type Call, parseValue } from './rows/call.ts';
 import type { Directory } from './rows/directory.ts';
@@ -75,23 +75,35 @@ function toResult(
 /** The requests for rate limits. Each limit is one row, which expires when all its units are replenished. */
 export class RateLimits {
   readonly #directory: Directory;
+  readonly #kernels: Pick<Kernels, 'sha256'>;
   /** The time of the latest revision, and the local clocks when it arrived. */
   #sample: { readonly clusterMs: number; readonly monotonicMs: number; readonly wallMs: number } | undefined;
   #lastMs = 0;
 
-  constructor(directory: Directory) {
+  constructor(directory: Directory, kernels: Pick<Kernels, 'sha256'>) {
     this.#directory = directory;
+    this.#kernels = kernels;
   }
 
   /** One transaction, without a read before it, so that concurrent requests do not conflict. */
-  async take(request: RateLimitRequest, call: Call): Promise<RateLimitResult> {
+  async take(
+    request: RateLimitRequest,
+    call: Call,
+    { idempotencyKey, idempotencyScope }: WriteOptions = {},
+  ): Promise<RateLimitResult> {
     const rate = toRate(request);
     const place = await this.#find(request, call, rate);
     const estimatedUs = (await this.#readTimeMs(place, call)) * 1000;
-    const first = await this.#takeAt(estimatedUs, rate, place, call);
+    // The steps have the time of their attempt, so they cannot identify the request.
+    const fingerprint = idempotencyKey && computeFingerprint(this.#kernels, ['take', place.key, rate]);
+    const takeAt = (nowUs: number, attempt: number): Promise<Attempt> => {
+      const key = idempotencyKey && toAttemptKey(idempotencyKey, attempt);
+      return this.#takeAt(nowUs, rate, place, call, { idempotencyKey: key, idempotencyScope, fingerprint });
+    };
+    const first = await takeAt(estimatedUs, 0);
     // An estimate can be behind that of another process that came earlier. That must not deny the last request of a burst.
     const isPremature = !first.result.allowed && first.allowedAtUs <= first.committedUs;
-    return isPremature ? (await this.#takeAt(first.committedUs, rate, place, call)).result : first.result;
+    return isPremature ? (await takeAt(first.committedUs, 1)).result : first.result;
   }
 
   async inspect(request: RateLimitRequest, call: Call): Promise<RateLimitResult> {
@@ -121,7 +133,13 @@ export class RateLimits {
     };
   }
 
-  async #takeAt(nowUs: number, rate: Rate, place: Place, call: Call): Promise<Attempt> {
+  async #takeAt(
+    nowUs: number,
+    rate: Rate,
+    place: Place,
+    call: Call,
+    identity: Parameters<Call['commit']>[1],
+  ): Promise<Attempt> {
     // The check is for a denial, because a condition never holds for a key without a value.
     const isDenied = { text: '_value > $1', parameters: [String(nowUs + rate.capacityUs - rate.costUs)] };
     const draft = new Draft().check(place, encodeFieldCondition(isDenied, place.keyspace)).get(place);
@@ -139,13 +157,16 @@ export class RateLimits {
       },
     );
     const sentMs = call.transport.clock.monotonicMs();
-    const { succeeded, revision, results } = await call.commit(draft);
-    if (call.transport.clock.monotonicMs() - sentMs <= SAMPLE_DELAY_MS_MAX) this.#observe(revision, call);
+    const { succeeded, revision, results, replayed } = await call.commit(draft, identity);
+    const isRecent = !replayed && call.transport.clock.monotonicMs() - sentMs <= SAMPLE_DELAY_MS_MAX;
+    if (isRecent) this.#observe(revision, call);
+    // A copy gets the result as of the first request.
+    const atUs = replayed ? wallMsOfRevision(revision) * 1000 : nowUs;
     const arrivalUs = parseValue<number>(results[results.length - 1].value);
     // This estimate can be behind that of another process that came earlier, which would count a unit too many as taken. The time
     // of the commit is behind neither.
-    const committedUs = Math.max(nowUs, wallMsOfRevision(revision) * 1000);
-    const aheadUs = succeeded ? arrivalUs - nowUs : Math.max(rate.costUs, arrivalUs - committedUs);
+    const committedUs = Math.max(atUs, wallMsOfRevision(revision) * 1000);
+    const aheadUs = succeeded ? arrivalUs - atUs : Math.max(rate.costUs, arrivalUs - committedUs);
     const allowedAtUs = arrivalUs + rate.costUs - rate.capacityUs;
     return { result: toResult(rate, !succeeded, aheadUs), allowedAtUs, committedUs };
   }

@@ -72,14 +72,14 @@ export class RateLimitController {
     operationId: 'takeRateLimit',
     action: 'take',
     summary: 'Take units of a rate limit',
-    description:
-      'A denied request takes nothing, and also has the status 200. One that is repeated can take its units twice.',
+    description: 'A denied request takes nothing, and also has the status 200.',
     body: takeSchema,
+    recordedAs: 'write',
     result: takenSchema,
   })
   async take(@Exchange() exchange: CoordinationExchange): Promise<string> {
     exchange.action('take');
     const request = { ...exchange.target(), ...exchange.body(takeSchema) };
-    return exchange.respond(await exchange.coordination.take(request, exchange.options()));
+    return exchange.respond(await exchange.coordination.take(request, exchange.writeOptions()));
   }
 }

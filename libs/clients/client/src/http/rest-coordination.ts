@@ -353,7 +353,7 @@ export class RestCoordination implements Coordination {
 
   async take(request: RateLimitRequest, options: RequestOptions = {}): Promise<RateLimitResult> {
     const path = `${namedPath('rate-limits', request)}:take`;
-    return this.#routes.ask({ path, members: toMembers(request), repetition: 'safe' }, options);
+    return this.#routes.ask({ path, members: toMembers(request), repetition: 'recorded' }, options);
   }
 
   /** A change of a queue that reads before it writes, and is not retried. */

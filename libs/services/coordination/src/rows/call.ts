@@ -163,7 +163,14 @@ export class Call {
   }
 
   /** @throws HoldfastError the refusal of the check that has failed, if it has one */
-  async commit(draft: Draft, { idempotencyKey, idempotencyScope }: WriteOptions = {}): Promise<Commit> {
+  async commit(
+    draft: Draft,
+    {
+      idempotencyKey,
+      idempotencyScope,
+      fingerprint,
+    }: WriteOptions & { readonly fingerprint?: Uint8Array | undefined } = {},
+  ): Promise<Commit> {
     const { checks, success, failure } = draft;
     assert(checks.length + success.length > 0, 'a transaction has a check or a step');
     const { keyspace, key } = checks[0] ?? success[0];
@@ -174,6 +181,7 @@ export class Call {
       transaction: { checks, success, failure },
       idempotencyKey,
       idempotencyScope,
+      fingerprint,
     });
     const { failedCheck, results } = result.transaction();
     const refusal = failedCheck === undefined ? undefined : draft.refusals[failedCheck];

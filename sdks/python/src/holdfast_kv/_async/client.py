@@ -328,10 +328,10 @@ class AsyncClient:
     async def rate_limit(
         self, name: str, *, keyspace: str = "default", **options: Unpack[RateOptions]
     ) -> RateLimitResult:
-        """Takes `cost` units from a token bucket. Each retry after a lost response can take them again."""
+        """Takes `cost` units from a token bucket, once also if the request is repeated."""
         path = f"{resource_path(keyspace, 'rate-limits', name)}:take"
         call, body = split(options, RateOptions)
-        request = Request("POST", path, "repeatable", call, body=body)
+        request = Request("POST", path, "recorded", call, body=body)
         return from_json(
             RateLimitResult, (await self._transport.send(request, responses.TAKE_RATE_LIMIT)).json
         )

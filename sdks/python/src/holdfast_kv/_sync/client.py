@@ -324,10 +324,10 @@ class Client:
     def rate_limit(
         self, name: str, *, keyspace: str = "default", **options: Unpack[RateOptions]
     ) -> RateLimitResult:
-        """Takes `cost` units from a token bucket. Each retry after a lost response can take them again."""
+        """Takes `cost` units from a token bucket, once also if the request is repeated."""
         path = f"{resource_path(keyspace, 'rate-limits', name)}:take"
         call, body = split(options, RateOptions)
-        request = Request("POST", path, "repeatable", call, body=body)
+        request = Request("POST", path, "recorded", call, body=body)
         return from_json(RateLimitResult, (self._transport.send(request, responses.TAKE_RATE_LIMIT)).json)
 
     def inspect_rate_limit(

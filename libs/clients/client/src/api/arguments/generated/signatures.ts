@@ -1429,7 +1429,7 @@ export const COORDINATION = {
   resumeSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_7678) }),
   runSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_7678) }),
   listSchedules: rejects({ request: ListQueuesRequest_ba32, options: is.optional(RequestOptions_7678) }),
-  take: rejects({ request: RateLimitRequest_233c, options: is.optional(RequestOptions_7678) }),
+  take: rejects({ request: RateLimitRequest_233c, options: is.optional(WriteOptions_5b4a) }),
   inspectRateLimit: rejects({ request: RateLimitRequest_233c, options: is.optional(RequestOptions_7678) }),
   resetRateLimit: rejects({ name: Named_0e73, options: is.optional(RequestOptions_7678) }),
 };

@@ -27,6 +27,7 @@ import { KeyspaceReplacement, type RestoreMode } from './restore/keyspace-replac
 import { backedUpIndexes, buildIndexes, currentIndexes, hasClaims } from './restore/restored-indexes.ts';
 import { currentSchema, restoreSchema } from './restore/restored-schemas.ts';
 import { createStaging, removeStaging, copySettings, stagingName } from './restore/staging.ts';
+import { TouchedKeys } from './restore/touched-keys.ts';
 import { valueKind, writeAtOnce, writeRows } from './restore/write-rows.ts';
 import type { BackupWorld, Json } from './task.ts';
 import type { Attention } from './restore/attention.ts';
@@ -98,6 +99,8 @@ interface RestoreCheckpoint {
   readonly isWritten?: boolean;
   /** Of a part: the id of the keyspace that has the written rows, the target or a staging keyspace. */
   readonly into?: number;
+  /** Of a restore into a strong keyspace in use: see {@link TouchedKeys.since}. */
+  readonly since?: number | undefined;
   /** Of a part: the id of the keyspace that had the name of the target at first; 0: there was none. */
   readonly target?: number;
   /** The options that determine what is restored. */
@@ -325,7 +328,7 @@ class RestoreRun {
     }
     const id = target.id as KeyspaceId;
     if (mode === 'rollback') return this.#staged(selection, to, target, mode, system);
-    if (target.replication !== 'raft') return this.#inPlace(selection, target, 0);
+    if (target.replication !== 'raft') return this.#inPlace(selection, target);
     if (mode === 'overwrite') {
       const revision = await this.#atOnce(selection, target);
       if (revision === undefined) return this.#staged(selection, to, target, mode, system);
@@ -336,7 +339,7 @@ class RestoreRun {
     if (!isResumed && (await currentSchema(world, id, signal)) !== undefined)
       return this.#staged(selection, to, target, mode, system);
     if (!(await currentIndexes(world, id, signal)).some(hasClaims))
-      return this.#inPlace(selection, target, RestoreFlag.onlyAbsent);
+      return this.#addInPlace(selection, target);
     if (!isResumed) return this.#staged(selection, to, target, mode, system);
     const detail = `${to} may have a part of the rows, and has got a unique or global index since the interrupted attempt: delete the index and resume, or begin a new restore that overwrites the rows`;
     throw new HoldfastError('HF_CONFLICT', { detail, outcome: 'unknown', retryable: false });
@@ -377,15 +380,33 @@ class RestoreRun {
     return earlier.revision;
   }
 
-  /** Writes into a keyspace in use that can refuse no row. The rows appear one after the other. */
-  async #inPlace(selection: BackedUpRows, target: KeyspaceInfo, flags: number): Promise<number> {
+  /** Adds the rows whose keys no client has written or deleted since the restore began. */
+  async #addInPlace(selection: BackedUpRows, target: KeyspaceInfo): Promise<number> {
+    const place = { restore: this.#id, keyspace: target.id, prefix: selection.prefix };
+    const touched = await TouchedKeys.open(this.#world, place, this.#from?.since, this.#options.signal);
+    let isComplete = false;
+    try {
+      const revision = await this.#inPlace(selection, target, touched);
+      isComplete = true;
+      return revision;
+    } finally {
+      await touched.close(isComplete || this.#options.onCheckpoint === undefined);
+    }
+  }
+
+  /**
+   * Writes into a keyspace in use that can refuse no row. The rows appear one after the other.
+   *
+   * @param touched of a strong keyspace, which only gets rows that it lacks
+   */
+  async #inPlace(selection: BackedUpRows, target: KeyspaceInfo, touched?: TouchedKeys): Promise<number> {
     const world = this.#world;
     const { signal } = this.#options;
     const after = this.#from?.into === target.id ? fromHex(this.#from.key) : undefined;
     // So that the rows get later revisions than everything that is there.
     if (target.replication !== 'raft') await mergeReplicas(world, target.id as KeyspaceId, signal);
     const onReached = (key: Uint8Array): Promise<void> =>
-      this.#checkpoint(selection.keyspace.id, key, { into: target.id });
+      this.#checkpoint(selection.keyspace.id, key, { into: target.id, since: touched?.since });
     let hasRows = after !== undefined;
     if (after === undefined) {
       this.#discardProgress();
@@ -400,7 +421,8 @@ class RestoreRun {
     if (hasRows) await this.#record(target, 0);
     const revision = await writeRows(world, selection, target, {
       signal,
-      flags,
+      flags: touched && RestoreFlag.onlyAbsent,
+      skips: touched?.has,
       after,
       onBlock: this.#count,
       onReached,
@@ -605,7 +627,7 @@ class RestoreRun {
   async #checkpoint(
     keyspace: number,
     key: Uint8Array,
-    stage: Pick<RestoreCheckpoint, 'into' | 'isWritten'> = {},
+    stage: Pick<RestoreCheckpoint, 'into' | 'isWritten' | 'since'> = {},
   ): Promise<void> {
     this.#progress();
     const { part, overwrite, rollback, apiKeys, backup, fromCluster, atMs, agoMs } = this.#options;

@@ -25,6 +25,8 @@ export interface WriteRowsOptions {
   readonly epoch?: number | undefined;
   /** The rows up to this key are written already. */
   readonly after?: Uint8Array | undefined;
+  /** Whether to leave a row out. */
+  readonly skips?: ((key: Uint8Array) => Promise<boolean>) | undefined;
   readonly onBlock: (block: SelectedBlock) => void;
   /** All rows up to this key are written. */
   readonly onReached?: ((key: Uint8Array) => Promise<void>) | undefined;
@@ -40,7 +42,7 @@ export async function writeRows(
   world: BackupWorld,
   selection: BackedUpRows,
   target: Pick<KeyspaceInfo, 'id' | 'replication'>,
-  { signal, flags = 0, epoch, after, onBlock, onReached }: WriteRowsOptions,
+  { signal, flags = 0, epoch, after, skips, onBlock, onReached }: WriteRowsOptions,
 ): Promise<number> {
   const id = target.id as KeyspaceId;
   const writer =
@@ -50,9 +52,13 @@ export async function writeRows(
   const checkpointBytes = flags === RestoreFlag.keepRevisions ? CHECKPOINT_BYTES.new : CHECKPOINT_BYTES.inUse;
   let sinceCheckpoint = 0;
   for await (const block of selectedBlocks(world, selection, after, signal)) {
-    const sent = writer instanceof RestoredRows && writer.addBlock(block.rows, block.first, block.last);
+    const sent =
+      writer instanceof RestoredRows &&
+      skips === undefined &&
+      writer.addBlock(block.rows, block.first, block.last);
     if (sent === false) {
       for (const row = new StoredRowsReader(block.rows, true); row.next();) {
+        if (skips !== undefined && (await skips(row.key))) continue;
         // An unnecessary await would cost a turn of the microtask queue per row.
         const added = writer.add(row.key, row.value, row.revision);
         if (added !== undefined) await added;

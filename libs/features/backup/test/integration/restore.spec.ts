@@ -529,6 +529,39 @@ describe('a restore that is resumed after it has taken effect', () => {
     return () => restoreBackup(world.backups, { ...options, checkpoint });
   }
 
+  it.each([
+    ['half an hour', 1_800_000, { b: 'new', c: 'old' }],
+    ['two hours', 7_200_000, 'HF_CONFLICT'],
+  ])('does not bring back a row that was deleted after its interruption, %s ago', async (_, ms, expected) => {
+    const world = new World();
+    await world.run(async () => {
+      const keys = world.client.keyspace('default');
+      await keys.setMany(['a', 'b', 'c'].map((key) => [key, 'old']));
+      await createBackup(world.backups);
+      await keys.deleteRange({ prefix: '' });
+    });
+    const options = { part: { keyspace: 'default' } };
+    let checkpoint: Json | undefined;
+    await world.run(async () => {
+      // The rows are written, but the process ends before it knows that.
+      const { execute } = world.client;
+      world.client.execute = async (operation, ...rest) => {
+        const result = await execute.call(world.client, operation, ...rest);
+        if (operation.kind === OpKind.restoreRows) throw new Error('killed');
+        return result;
+      };
+      const onCheckpoint = async (saved) => void (checkpoint = saved);
+      await expect(restoreBackup(world.backups, { ...options, onCheckpoint })).rejects.toThrow('killed');
+      world.client.execute = execute;
+      await world.client.keyspace('default').atomic().delete('a').set('b', 'new').commit();
+    });
+    await world.pass(ms);
+    await world.run(async () => {
+      const resumed = restoreBackup(world.backups, { ...options, checkpoint });
+      expect(await resumed.then(() => world.values('default'), codeOf)).toEqual(expected);
+    });
+  });
+
   it('does not add a row again that a client has deleted', async () => {
     const world = new World();
     await world.run(async () => {

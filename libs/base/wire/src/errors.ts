@@ -35,3 +35,6 @@ export function outcomeNumber(outcome: Outcome): number {
 export function decodeOutcome(number: number): Outcome {
   return OUTCOMES[number] ?? 'unknown';
 }
+
+/** The detail of `HF_CONFLICT` for a write that a restore holds up. Clients repeat it until its deadline. */
+export const RESTORING_DETAIL = 'a backup is being restored into this range';

@@ -306,3 +306,4 @@ export { INDEX_FAILURES, indexFailureCode } from './index-failure.ts';
 export { describeViolation, type SchemaViolation, shortenViolation } from './schema-violation.ts';
 export { describeFailedStep, readFailedStep } from './failed-step.ts';
 export * from './limits.ts';
+export { RESTORING_DETAIL } from './errors.ts';

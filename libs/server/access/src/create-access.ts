@@ -40,6 +40,7 @@ export interface AccessManagement {
   readonly secrets: WrappedSecrets;
   readonly accounts: Accounts;
   readonly usage: UsageStore;
+  readonly restored: Pick<RestoredKeyspaces, 'awaitSuccessors'>;
   readonly clock: Clock;
 }
 
@@ -96,8 +97,8 @@ export function createAccess(
     clock,
   });
   const secrets = new WrappedSecrets(wrappingKeys, records, clock);
-  const management = { store, ring, tokens, dynamoDbCredentials, secrets, accounts, usage, clock };
   const restored = new RestoredKeyspaces(recalled, clock);
+  const management = { store, ring, tokens, dynamoDbCredentials, secrets, accounts, usage, restored, clock };
   const open = settings.auth === 'off' ? new OpenAccess() : undefined;
   const owners = new Owners({ ring, tokens, certificates, restored, anonymous: open?.authenticate(), clock });
   if (open !== undefined) return { authenticator: open, management, owners, jwts: undefined, close };

@@ -39,7 +39,14 @@ import {
 import type { RequestOptions } from '@holdfast/dynamodb';
 import { keyspaceId } from '@holdfast/io';
 import type { MigrationClient } from '@holdfast/migrate';
-import { hasCode, HoldfastError, isOfData, type OperationRecord, OpKind } from '@holdfast/wire';
+import {
+  DEADLINE_MS_DEFAULT,
+  hasCode,
+  HoldfastError,
+  isOfData,
+  type OperationRecord,
+  OpKind,
+} from '@holdfast/wire';
 import type { ClusterReset } from '../cluster-reset.ts';
 import type { SlowQueryLog } from '../slow-query-log.ts';
 import { CallerCoordination } from './caller-coordination.ts';
@@ -100,6 +107,7 @@ export class CallerClient {
   readonly caller: Caller;
   readonly #services: Services;
   readonly #request: CallerRequest;
+  #successors: Promise<Caller['principal']['grants'] | undefined> | undefined;
 
   constructor(services: Services, request: CallerRequest) {
     this.caller = request.caller;
@@ -109,29 +117,92 @@ export class CallerClient {
 
   /** Takes over the operation, which it changes. @throws HoldfastError instead of calling `sink` if it is not allowed */
   submit(operation: CallerOperation, sink: OpSink): void {
+    const retried = this.#retryAfterRestore(operation, sink, this.#services.client);
     this.#permit(operation);
-    this.#services.client.submit(operation, sink);
+    this.#services.client.submit(operation, retried);
   }
 
   /** {@link submit} with a promise. */
-  async execute(operation: CallerOperation): Promise<OpResult> {
-    this.#permit(operation);
-    return this.#services.client.execute(operation);
+  execute(operation: CallerOperation): Promise<OpResult> {
+    return this.#followRestore((client) => {
+      const own = { ...operation };
+      client.#permit(own);
+      return this.#services.client.execute(own);
+    });
   }
 
   inOrder(): OrderedOperations {
     const ordered = this.#services.client.inOrder();
-    const permitted = new Set<object>();
+    const requested = new Map<object, CallerOperation>();
     return {
       permit: (operation) => {
+        const original = { ...operation };
         this.#permit(operation);
-        permitted.add(operation);
+        requested.set(operation, original);
       },
-      submit(operation, sink, tag) {
-        if (!permitted.delete(operation)) throw new HoldfastError('HF_FORBIDDEN');
-        return ordered.submit(operation, sink, tag);
+      submit: (operation, sink, tag) => {
+        const original = requested.get(operation);
+        if (original === undefined) throw new HoldfastError('HF_FORBIDDEN');
+        requested.delete(operation);
+        return ordered.submit(operation, this.#retryAfterRestore(original, sink, ordered), tag);
       },
       cancel: (ticket, serial, cause) => ordered.cancel(ticket, serial, cause),
+    };
+  }
+
+  /**
+   * Grants name the id of a keyspace, and a restore gives it another one. This waits for that switch.
+   *
+   * @returns the client of the same request, with the new ids
+   * @throws the error, unless a restore has caused it and nothing was applied
+   */
+  async #findSuccessor(error: unknown): Promise<CallerClient> {
+    const isMissing = hasCode(error, 'HF_KEYSPACE_NOT_FOUND') && error.outcome === 'not_applied';
+    if (!isMissing || error instanceof AccessDenied) throw error;
+    // One wait for all operations of the request keeps their order.
+    this.#successors ??= this.#services.management?.restored.awaitSuccessors(
+      this.caller,
+      DEADLINE_MS_DEFAULT,
+    );
+    const grants = await this.#successors;
+    if (grants === undefined) throw error;
+    const request = this.#request;
+    return new CallerClient(this.#services, {
+      caller: this.caller.withGrants(grants),
+      spendOperations: (count) => request.spendOperations(count),
+      noteRefusal: (refusal) => request.noteRefusal(refusal),
+      holdLarge: (bytes) => request.holdLarge(bytes),
+    });
+  }
+
+  async #followRestore<T>(attempt: (client: CallerClient) => Promise<T>): Promise<T> {
+    try {
+      return await attempt(this);
+    } catch (error) {
+      return attempt(await this.#findSuccessor(error));
+    }
+  }
+
+  /** {@link #followRestore} for a sink. @param operation before it is permitted */
+  #retryAfterRestore(
+    operation: CallerOperation,
+    sink: OpSink,
+    transport: { submit(operation: CallerOperation, sink: OpSink, tag: number): unknown },
+  ): OpSink {
+    if (!this.caller.principal.grants.some(({ keyspaceId }) => keyspaceId !== undefined)) return sink;
+    const again = { ...operation };
+    return {
+      isDoneWithResults: sink.isDoneWithResults === true,
+      done: (result, tag) => sink.done(result, tag),
+      failed: (error, tag) => {
+        if (error.code !== 'HF_KEYSPACE_NOT_FOUND') return sink.failed(error, tag);
+        this.#findSuccessor(error)
+          .then((client) => {
+            client.#permit(again);
+            transport.submit(again, sink, tag);
+          })
+          .catch(() => sink.failed(error, tag));
+      },
     };
   }
 
@@ -168,7 +239,14 @@ export class CallerClient {
 
   /** For the pages of one statement. @param onAdministration called before the right to change the indexes of a keyspace is checked */
   openStatement(onAdministration: (keyspace: string) => void): StatementRunner {
-    return bindStatements(this.#services.slowQueries, this.#request, onAdministration);
+    const bind = (client: CallerClient): StatementRunner =>
+      bindStatements(this.#services.slowQueries, client.#request, onAdministration);
+    const own = bind(this);
+    // Cursors and the reads of transactions end with their keyspace, whatever the grants say.
+    return {
+      page: (request) =>
+        this.#followRestore((client) => (client === this ? own : bind(client)).page(request)),
+    };
   }
 
   /** Statements of an interactive transaction. @param wrap sees each of their pages */
@@ -188,6 +266,10 @@ export class CallerClient {
     wrap: WrapRunner,
     onCommit: (commit: TransactionRequest) => void,
   ): Promise<ListResult> {
+    return this.#followRestore((client) => client.#transact(request, wrap, onCommit));
+  }
+
+  #transact(...[request, wrap, onCommit]: Parameters<CallerClient['transact']>): Promise<ListResult> {
     const { caller } = this;
     for (const message of request.enqueue) caller.permitName('write', message);
     // A failed expectation leaves a record, with which a caller that cannot write anything must not fill the disks.

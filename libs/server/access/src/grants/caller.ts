@@ -107,6 +107,14 @@ export class Caller {
     return caller;
   }
 
+  /** The same caller for the rest of its request, after a restore has given its keyspaces new ids. */
+  withGrants(grants: readonly Grant[]): Caller {
+    const caller = new Caller({ ...this.principal, grants });
+    [caller.#usage, caller.#budget, caller.#accounts] = [this.#usage, this.#budget, this.#accounts];
+    [caller.#onAccess, caller.#pinnedIds] = [this.#onAccess, this.#pinnedIds];
+    return caller;
+  }
+
   /** The same caller for long work, which must not reach later keyspaces with these names. */
   pinned(ids: ReadonlyMap<string, KeyspaceId>): Caller {
     const grants = this.principal.grants.filter(

@@ -1,5 +1,5 @@
 import { keyspaceRecordKey } from '@holdfast/catalog';
-import { type Clock, keyspaceId, LruMap } from '@holdfast/io';
+import { type Clock, keyspaceId, LruMap, sleep } from '@holdfast/io';
 import { z } from 'zod';
 import type { TokenSource } from '../authenticator.ts';
 import { Caller } from './caller.ts';
@@ -11,10 +11,16 @@ const REFRESH_AFTER_MS = 1000;
 /** After this time a request waits for it. */
 const FRESH_MS = 3000;
 const LOOKUP_MS_MAX = 1000;
+/** While a restore switches a keyspace, its record is read at this interval, in milliseconds. */
+const SWITCH_POLL_MS = 50;
 /** Most cached names. */
 const KNOWN_MAX = 10_000;
 
-const recordSchema = z.object({ id: z.int().positive(), origin: z.int().positive().optional() });
+const recordSchema = z.object({
+  id: z.int().positive(),
+  origin: z.int().positive().optional(),
+  successor: z.string().optional(),
+});
 const text = new TextDecoder();
 
 interface Entry {
@@ -32,12 +38,12 @@ interface Entry {
  */
 export class RestoredKeyspaces {
   readonly #records: Pick<SystemRecords, 'get'>;
-  readonly #clock: Pick<Clock, 'monotonicMs'>;
+  readonly #clock: Clock;
   readonly #known = new LruMap<string, Entry>(KNOWN_MAX);
   /** The caller with current ids, which keeps its budget between requests. */
   readonly #rebound = new WeakMap<Caller, Caller>();
 
-  constructor(records: Pick<SystemRecords, 'get'>, clock: Pick<Clock, 'monotonicMs'>) {
+  constructor(records: Pick<SystemRecords, 'get'>, clock: Clock) {
     this.#records = records;
     this.#clock = clock;
   }
@@ -66,6 +72,32 @@ export class RestoredKeyspaces {
       : Promise.all(awaited).then(() => this.#rebind(caller));
   }
 
+  /**
+   * For a caller whose keyspace was not found: waits while restores switch those of its grants.
+   *
+   * @returns its grants with the ids of the successors; undefined if it has none that a restore has replaced
+   */
+  async awaitSuccessors(
+    { principal: { grants } }: Caller,
+    waitMs: number,
+  ): Promise<readonly Grant[] | undefined> {
+    const untilMs = this.#clock.monotonicMs() + waitMs;
+    for (const name of new Set(
+      grants.flatMap((grant) => (grant.keyspaceId === undefined ? [] : grant.keyspace)),
+    )) {
+      const entry = this.#findEntry(name);
+      // That read can be from before the switch.
+      await entry.reading;
+      for (;;) {
+        await (entry.reading ??= this.#read(name, entry));
+        if (entry.ids?.successor === undefined || this.#clock.monotonicMs() >= untilMs) break;
+        await sleep(this.#clock, SWITCH_POLL_MS);
+      }
+    }
+    const current = grants.map((grant) => this.#current(grant) ?? grant);
+    return current.some((grant, i) => grant !== grants[i]) ? current : undefined;
+  }
+
   #rebind(original: Caller): Caller {
     const { principal } = original;
     if (principal.grants.every((grant) => this.#current(grant) === grant)) return original;
@@ -89,15 +121,20 @@ export class RestoredKeyspaces {
 
   /** Returns a promise when the caller must wait for the record. */
   #refresh(name: string): Promise<void> | undefined {
+    const entry = this.#findEntry(name);
+    const ageMs = this.#clock.monotonicMs() - entry.readAtMs;
+    if (ageMs < REFRESH_AFTER_MS) return undefined;
+    entry.reading ??= this.#read(name, entry);
+    return ageMs < FRESH_MS ? undefined : entry.reading;
+  }
+
+  #findEntry(name: string): Entry {
     let entry = this.#known.get(name);
     if (entry === undefined) {
       entry = { ids: undefined, readAtMs: Number.NEGATIVE_INFINITY, reading: undefined };
       this.#known.set(name, entry);
     }
-    const ageMs = this.#clock.monotonicMs() - entry.readAtMs;
-    if (ageMs < REFRESH_AFTER_MS) return undefined;
-    entry.reading ??= this.#read(name, entry);
-    return ageMs < FRESH_MS ? undefined : entry.reading;
+    return entry;
   }
 
   /** Never rejects. An outdated id is safe, because it reaches no other keyspace. */

@@ -53,6 +53,7 @@ import {
   checkKeyspaceName,
   checkedSettings,
 } from './keyspaces.ts';
+import { readKeyspace } from './read-keyspace.ts';
 
 type Stored = StoredRecord<KeyspaceRecord>;
 
@@ -215,7 +216,7 @@ export class KeyspaceAdmin implements DirectKeyspaces {
 
   /**
    * Gives a staging keyspace its final name. A keyspace with that name is closed in all its ranges first, so that none
-   * acknowledges a write after the switch; meanwhile the name is not found. The switch is final after its first step, and whoever
+   * acknowledges a write after the switch; meanwhile requests for the name wait. The switch is final after its first step, and whoever
    * completes deletions completes it too.
    *
    * @param replaced the id of the keyspace that has the name; undefined: the name must be free
@@ -531,7 +532,7 @@ export class KeyspaceAdmin implements DirectKeyspaces {
   }
 
   async #active(name: string, options: CallOptions): Promise<Stored> {
-    const stored = await this.#read(name, options);
+    const stored = isKeyspaceName(name) ? await readKeyspace(this.#transport, name, options) : undefined;
     if (stored?.record.state !== 'active') throw keyspaceNotFound(name);
     return stored;
   }

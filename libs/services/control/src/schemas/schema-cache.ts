@@ -1,8 +1,6 @@
 import {
-  decodeKeyspaceRecord,
   decodeSchemaChange,
   decodeSchemaRecord,
-  keyspaceRecordKey,
   schemaRecordKey,
   SYSTEM_KEYSPACE_ID,
 } from '@holdfast/catalog';
@@ -28,6 +26,7 @@ import {
   toKeyspaceSchema,
 } from '@holdfast/query';
 import { ClusterRecords } from '../cluster-records.ts';
+import { readKeyspace } from '../keyspaces/read-keyspace.ts';
 
 /** A schema serves the requests that begin within this many milliseconds of the beginning of its read. */
 const LEASE_MS = 1000;
@@ -172,13 +171,7 @@ export class SchemaCache implements SchemaCatalog {
     // The id in the range map, or in a grant, can be that of a predecessor of the keyspace.
     const name =
       typeof keyspace === 'string' ? keyspace : this.#transport.knownKeyspaces?.keyspace(keyspace)?.name;
-    const owner =
-      name === undefined
-        ? undefined
-        : await new ClusterRecords(this.#transport, decodeKeyspaceRecord).read(
-            keyspaceRecordKey(name),
-            options,
-          );
+    const owner = name === undefined ? undefined : await readKeyspace(this.#transport, name, options);
     if (owner?.record.state !== 'active') throw keyspaceNotFound(name ?? '');
     return readRecordedSchema(this.#transport, owner.record.id, options);
   }

@@ -175,6 +175,11 @@ export class Catalog implements Service {
     return this.#keyspaces.findById(keyspace)?.record.defaultTtlMs;
   }
 
+  /** See {@link KeyspaceTable.isFenced}. */
+  isFenced(id: number): boolean {
+    return this.#keyspaces.isFenced(id);
+  }
+
   /** According to the local replica of `meta`. */
   async hasIndex(keyspace: number): Promise<boolean> {
     let isFound = false;
@@ -253,6 +258,9 @@ export class Catalog implements Service {
     mayBreak(this.#context.buggify, 'map-breaks');
     if (isLinearizable === true && !(await this.current())) throw new HoldfastError('HF_NO_QUORUM');
     await this.#readKeyspaces();
+    // A client asks for such a map before it reports that a keyspace does not exist. It waits until the name is back.
+    if (isLinearizable === true && this.#keyspaces.isSwitching)
+      throw new HoldfastError('HF_UNAVAILABLE', { detail: 'a restore is replacing a keyspace' });
     return this.#clusterMap.payload(this.#keyspaces, generation);
   }
 

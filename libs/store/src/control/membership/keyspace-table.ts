@@ -31,6 +31,8 @@ export class KeyspaceTable implements MapKeyspaces {
   readonly #byId = new Map<number, Entry>();
   readonly #limited = new Set<number>();
   readonly #withQuota = new Set<number>();
+  /** The staging keyspaces of restores, by their ids. */
+  readonly #staged = new Map<number, KeyspaceRecord>();
   /** By the name of a keyspace or of its companion. */
   readonly #full = new Map<string, KeyspaceRecord>();
   #leaderless: ReadonlyMap<KeyspaceId, LeaderlessReplication> = new Map();
@@ -84,6 +86,16 @@ export class KeyspaceTable implements MapKeyspaces {
     return this.#withQuota.size > 0;
   }
 
+  /** A restore has taken the name of a keyspace away, and is about to give it to the successor. */
+  get isSwitching(): boolean {
+    return [...this.#staged.values()].some(({ staging }) => staging === 'switching');
+  }
+
+  /** Whether a restore may have fenced the writes of a keyspace. */
+  isFenced(id: number): boolean {
+    return [...this.#staged.values()].some(({ fenced }) => fenced === id);
+  }
+
   /** The keyspace that has this id, or whose companion has it, if it exceeds its quota. */
   findFull(id: number): KeyspaceRecord | undefined {
     const name = this.#full.size === 0 ? undefined : this.#byId.get(id)?.record.name;
@@ -125,6 +137,7 @@ export class KeyspaceTable implements MapKeyspaces {
       this.#byId.delete(id);
       this.#limited.delete(id);
       this.#withQuota.delete(id);
+      this.#staged.delete(id);
       if (entry.record.isFull === true) for (const one of withCompanion(entry.record)) this.#full.delete(one);
       leaderless.delete(id);
       retentions.delete(id);
@@ -153,6 +166,7 @@ export class KeyspaceTable implements MapKeyspaces {
       this.#byId.set(id, entry);
       if (keyBytesMax + valueBytesMax > 0) this.#limited.add(id);
       if (record.quotaBytes !== undefined) this.#withQuota.add(id);
+      if (record.staging !== undefined) this.#staged.set(id, record);
       if (record.isFull === true) for (const one of withCompanion(record)) this.#full.set(one, record);
       if (replication !== 'raft') leaderless.set(id, replication);
       if (retentionMs > 0 || replacedAt !== undefined) retentions.set(id, { retentionMs, replacedAt });

@@ -11,6 +11,7 @@ import {
   hasSmallOutcome,
   isSequencedKey,
   OpKind,
+  RESTORING_DETAIL,
   allSteps,
   takesSequencedKey,
   type Transaction,
@@ -55,7 +56,14 @@ const SPLIT_RETRY_MS = 250;
 
 type Keyspaces = Pick<
   Catalog,
-  'hasLimits' | 'getLimits' | 'getDefaultTtl' | 'hasIndex' | 'findFull' | 'current' | 'keyspaceName'
+  | 'hasLimits'
+  | 'getLimits'
+  | 'getDefaultTtl'
+  | 'hasIndex'
+  | 'isFenced'
+  | 'findFull'
+  | 'current'
+  | 'keyspaceName'
 >;
 
 /** Adds writes of calls to the next commands of their ranges. */
@@ -263,9 +271,14 @@ export class WriteExecutor implements WriteProposer {
         ended();
         if (code === 'HF_BATCH_TOO_LARGE') return this.refuseByLimit(write, { code, detail: INDEX_RULES });
         const conflict = conflicts?.[0];
+        // Other ranges answer with a code alone.
+        const isFenced =
+          code === 'HF_CONFLICT' &&
+          allSteps(transaction).some(({ keyspace }) => this.keyspaces.isFenced(keyspace));
         call.refuse(op, code, {
           outcome: 'not_applied',
           retryAfterMs: RETRY_AFTER_MS,
+          ...(isFenced && { detail: RESTORING_DETAIL }),
           ...(conflict !== undefined && {
             detail: describeConflict(transaction, conflict),
             conflict: this.#toConflict(conflict),

@@ -1,5 +1,5 @@
 import { type Buggify, decodeUtf8, type NodeId } from '@holdfast/io';
-import { allSteps, describeFailedStep, ERRORS, OpKind } from '@holdfast/wire';
+import { allSteps, describeFailedStep, ERRORS, OpKind, RESTORING_DETAIL } from '@holdfast/wire';
 import { toTransaction } from '../../control/transactions/to-transaction.ts';
 import { INDEX_REFUSALS_MAX } from '../../range/state/transactions/range-locks.ts';
 import { OF_CONDITION } from '../../range/state/writes/document-work.ts';
@@ -110,7 +110,7 @@ export class CallWriteWaiter implements WriteWaiter {
     } else if (verdict === 'too-many-indexes' || verdict === 'too-many-schemas' || verdict === 'range-full') {
       call.refuse(op, VERDICT_CODE[verdict], { detail: decodeUtf8(outcome.payload) ?? '' });
     } else {
-      const detail = verdict === 'restoring' ? { detail: 'a backup is being restored into this range' } : {};
+      const detail = verdict === 'restoring' ? { detail: RESTORING_DETAIL } : {};
       call.refuse(op, VERDICT_CODE[verdict], { revision, flags, ...detail });
     }
   }

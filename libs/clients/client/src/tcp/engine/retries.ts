@@ -1,5 +1,5 @@
 import { type Clock, type Random, fullJitterMs } from '@holdfast/io';
-import { Consistency, ERRORS, HoldfastError } from '@holdfast/wire';
+import { Consistency, ERRORS, HoldfastError, RESTORING_DETAIL } from '@holdfast/wire';
 import { ATTEMPTS_MAX, CONNECTIONS_LOST_MAX, RETRY_BUDGET, RETRY_MS } from '../../base/limits.ts';
 import type { NodeLink } from '../link/node-link.ts';
 import type { ClientObserver } from '../../base/observer.ts';
@@ -85,6 +85,9 @@ export class Retries {
       this.#dispatcher.leaders.found(route, link.nodeId);
     }
     if (isSafeToResend(op.isWrite, outcome, op.idempotent) && this.#reroute(op, link, error)) return;
+    // A restore ends by itself, and a refusal costs the node little.
+    const awaitsRestore = code === 'HF_CONFLICT' && error.detail === RESTORING_DETAIL;
+    const attemptsMax = awaitsRestore ? Number.POSITIVE_INFINITY : ATTEMPTS_MAX;
     const choice = chooseRetry({
       code,
       outcome,
@@ -92,12 +95,12 @@ export class Retries {
       idempotent: op.idempotent,
       attempts: ++op.attempts,
       // The replicas that a level needs are away for longer than a call waits, and another level may do.
-      attemptsMax: op.isLeaderless && code === 'HF_NO_QUORUM' ? 2 : ATTEMPTS_MAX,
+      attemptsMax: op.isLeaderless && code === 'HF_NO_QUORUM' ? 2 : attemptsMax,
       remainingMs: op.deadlineAtMs - this.#clock.monotonicMs(),
       backoffMs: fullJitterMs(RETRY_MS, op.attempts - 1, this.#random),
       retryAfterMs: error.retryAfterMs ?? 0,
     });
-    if (choice.kind === 'retry' && this.#budget.spend(op.load?.tenant)) {
+    if (choice.kind === 'retry' && (awaitsRestore || this.#budget.spend(op.load?.tenant))) {
       this.#observer.retried?.(code, choice.delayMs);
       op.trace?.retried(code);
       this.#pending.wakeIn(op, choice.delayMs);

@@ -1,0 +1,85 @@
+import { join } from 'node:path';
+import { expect, it } from 'vitest';
+import { command } from '../../framework/command.ts';
+import { Http } from '../../framework/http.ts';
+import { LaunchedCluster } from '../../framework/launched-cluster.ts';
+
+const JSON_TYPE = { 'content-type': 'application/json' };
+
+/** Each is sent once, as curl would, and adds 1 to `n` of its row. */
+const REQUESTS = {
+  patch: (key) => [
+    'PATCH',
+    `/v1/keyspaces/shop/keys/${key}`,
+    [{ op: 'increment', path: '/n', value: 1 }],
+    'application/json-patch+json',
+  ],
+  statement: (key) => [
+    'POST',
+    '/v1/query',
+    { query: 'UPDATE shop SET n = n + 1 WHERE _key = $1', parameters: [key] },
+  ],
+  list: (key) => [
+    'POST',
+    '/v1/statements',
+    { statements: [{ query: 'UPDATE shop SET n = n + 1 WHERE _key = $1', parameters: [key] }] },
+  ],
+  put: (key, n) => ['PUT', `/v1/keyspaces/shop/keys/${key}`, { n: n + 1, mail: `${key}@${n}` }],
+  batch: (key, n) => [
+    'POST',
+    '/v1/batch',
+    { operations: [{ op: 'put', keyspace: 'shop', key, value: { n: n + 1 } }] },
+  ],
+};
+
+it('writes to other prefixes wait while the restore of one prefix replaces their keyspace', async () => {
+  await using cluster = await LaunchedCluster.start({ isSingle: true });
+  await using db = await cluster.connect('http://');
+  const holdfast = async (...args) => {
+    const variables = {
+      HOLDFAST_URL: cluster.gatewayUrl,
+      HOLDFAST_ADMIN: cluster.adminUrl,
+      HOLDFAST_TOKEN: cluster.rootKey,
+    };
+    const { code, err } = await command(args, variables);
+    expect(code, err).toBe(0);
+  };
+  await db.keyspaces.create('shop');
+  await db.query('CREATE UNIQUE INDEX by_mail ON shop (mail)');
+  const shop = db.keyspace('shop');
+  await shop.set('lost/a', { n: 1 });
+  const backups = join(cluster.directory, 'manual');
+  await holdfast('backup', 'create', '--to', backups);
+  const { key: scoped } = await db.access.createKey({
+    tenant: 'acme',
+    grants: [{ keyspace: 'shop', prefix: 'kept/', role: 'write' }],
+  });
+
+  let isRestored = false;
+  const writers = Object.entries({ root: cluster.rootKey, scoped }).flatMap(([caller, token]) =>
+    Object.entries(REQUESTS).map(async ([kind, toRequest]) => {
+      const key = `kept/${caller}-${kind}`;
+      await shop.set(key, { n: 0 });
+      const http = new Http(cluster.gatewayUrl, token);
+      const failures = [];
+      let n = 0;
+      // The last one begins after the restore.
+      for (let isLast = false; !isLast; n++) {
+        isLast = isRestored;
+        const [method, path, body, type = JSON_TYPE['content-type']] = toRequest(key, n);
+        const answer = await http.request(method, path, {
+          body: JSON.stringify(body),
+          headers: { 'content-type': type },
+        });
+        if (answer.status !== 200 || answer.body.includes('HF_')) failures.push(answer.body.toString());
+      }
+      await http.close();
+      return { key, failures: failures.slice(0, 1), lost: n - (await shop.get(key)).value.n };
+    }),
+  );
+  for (let i = 0; i < 2; i++)
+    await holdfast('backup', 'restore', backups, '--keyspace', 'shop', '--prefix', 'lost/', '--rollback');
+  isRestored = true;
+  const results = await Promise.all(writers);
+  expect(results).toEqual(results.map(({ key }) => ({ key, failures: [], lost: 0 })));
+});

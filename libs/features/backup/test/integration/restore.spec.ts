@@ -544,9 +544,9 @@ describe('a restore that is resumed after it has taken effect', () => {
     let checkpoint: Json | undefined;
     await world.run(async () => {
       // The rows are written, but the process ends before it knows that.
-      const { execute } = world.client;
+      const execute = world.client.execute.bind(world.client);
       world.client.execute = async (operation, ...rest) => {
-        const result = await execute.call(world.client, operation, ...rest);
+        const result = await execute(operation, ...rest);
         if (operation.kind === OpKind.restoreRows) throw new Error('killed');
         return result;
       };

@@ -3,7 +3,8 @@
 import json
 import math
 from collections.abc import Callable
-from dataclasses import dataclass
+from contextlib import suppress
+from dataclasses import dataclass, replace
 from decimal import Decimal, InvalidOperation
 from functools import partial
 from typing import Any, Generic, Self, TypeVar
@@ -11,8 +12,12 @@ from typing import Any, Generic, Self, TypeVar
 from ._errors import bad_request, stored_value_error
 from ._model_fields import check_model, find_difference
 from ._models import check_instance, dump, load
+from ._unknown_members import Addition, Layout, ReadLog, carry_unknown, list_additions
 
 T = TypeVar("T")
+
+# Most unknown members that a write tests one by one.
+_TRIED_MEMBERS_MAX = 100
 
 
 @dataclass(frozen=True)
@@ -27,6 +32,24 @@ class Codec(Generic[T]):
 @dataclass(frozen=True)
 class ModelCodec(Codec[T]):
     model: Any
+    keyspace: str = ""
+    log: ReadLog | None = None
+
+    def read(self, key: bytes, data: bytes) -> T:
+        """Like `decode`, but the value carries the members that its model does not know."""
+        value: T = self.decode(data)
+        # A validator can have changed the document that it was given.
+        layout = carry_unknown(decode_json(data, keeps_digits=True), value, self.keyspace)
+        if self.log is not None:
+            self.log.record(self.keyspace, key, self.model, layout)
+        return value
+
+    def find_layout(self, key: bytes | None) -> Layout | None:
+        return None if self.log is None or key is None else self.log.find(self.keyspace, key, self.model)
+
+
+def for_keyspace(codec: Codec[T], keyspace: str, log: ReadLog) -> Codec[T]:
+    return replace(codec, keyspace=keyspace, log=log) if isinstance(codec, ModelCodec) else codec
 
 
 class LongFloat(float):
@@ -151,11 +174,41 @@ def check_finite(value: Any, subject: str) -> None:
             check_finite(part, subject)
 
 
-def encode_value(codec: Codec[T], value: T) -> bytes:
+def encode_value(codec: Codec[T], value: T, key: bytes | None = None) -> bytes:
     try:
-        return codec.encode(value)
+        data = codec.encode(value)
+        if not isinstance(codec, ModelCodec):
+            return data
+        document = decode_json(data, keeps_digits=True)
+        additions = list_additions(value, document, codec.keyspace, codec.find_layout(key))
+        if not additions:
+            return data
+        _add_unknown(codec.model, value, document, additions)
+        return encode_json(document)
     except (TypeError, ValueError) as error:
         raise bad_request(f"the value cannot be written as {codec.content_type}: {error}") from error
+
+
+def _add_unknown(model: Any, value: Any, document: Any, additions: list[Addition]) -> None:
+    """A member that changes what the model reads is known to it, as when a validator converts an old name."""
+
+    def try_adding(some: list[Addition]) -> bool:
+        for target, path, member in some:
+            target[path[-1]] = member
+        with suppress(ValueError):
+            if not find_difference(value, load(model, snapshot(document)), ""):
+                return True
+        for target, path, _ in some:
+            del target[path[-1]]
+        return False
+
+    if try_adding(additions):
+        return
+    paths = dict.fromkeys(addition.path for addition in additions)
+    if len(paths) > _TRIED_MEMBERS_MAX:
+        raise ValueError("the model would read it differently with its other stored members; use patch")
+    for path in paths:
+        try_adding([addition for addition in additions if addition.path == path])
 
 
 def encode_model(model: Any, value: Any) -> bytes:

@@ -5,7 +5,7 @@ from datetime import date, datetime
 from functools import cached_property
 from typing import Any, Generic, Literal, TypeVar
 
-from ._codecs import Codec, to_model
+from ._codecs import Codec, ModelCodec, to_model
 from ._errors import (
     HoldfastError,
     Outcome,
@@ -49,6 +49,9 @@ class Item(Generic[T]):
     def value(self) -> T:
         """The value, which is decoded on access, so that an unreadable one does not end a scan."""
         try:
+            if isinstance(self._codec, ModelCodec):
+                value: T = self._codec.read(self.key_bytes, self.data)
+                return value
             return self._codec.decode(self.data)
         except ValueError as error:
             detail = f"the value of {self.key!r} cannot be read as {self._codec.content_type}: {error}"

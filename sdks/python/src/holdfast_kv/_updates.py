@@ -29,6 +29,7 @@ from ._model_fields import (
     list_parts,
 )
 from ._models import dump, format_time, is_pydantic, load
+from ._unknown_members import list_additions
 
 # The name of a step of a transaction, and its body.
 Patch: TypeAlias = tuple[Literal["merge", "patch"], bytes]
@@ -36,7 +37,7 @@ Patch: TypeAlias = tuple[Literal["merge", "patch"], bytes]
 _TYPE_LIBRARIES = ("pydantic.types", "pydantic_extra_types.")
 
 
-def encode_update(codec: Codec[Any], members: dict[str, Any], creates: bool | None) -> Patch:
+def encode_update(codec: Codec[Any], key: bytes, members: dict[str, Any], creates: bool | None) -> Patch:
     if not isinstance(codec, ModelCodec):
         return "merge", encode_json(members)
     try:
@@ -49,9 +50,9 @@ def encode_update(codec: Codec[Any], members: dict[str, Any], creates: bool | No
                 given = _to_stored_names(model, members)
                 if creates and (missing := _name_missing(model, given)):
                     raise ValueError(f"with create, it needs all the fields, and lacks {missing}")
-                return "patch", encode_json(_assign(model, given))
+                return "patch", encode_json(_assign(codec, key, model, given))
             case [model] if (get_origin(model) or model) in (dict, Mapping):
-                converted = _convert(model, members)
+                converted = _keep_unknown(codec, key, members, _convert(model, members))
                 return "patch", encode_json([_add(_pointer(name), part) for name, part in converted.items()])
         raise ValueError("the model is not one class with fields; use set")
     except (TypeError, ValueError) as error:
@@ -90,7 +91,7 @@ def _is_generated(kinds: Sequence[Any], steps: list[str]) -> bool:
     return False
 
 
-def _assign(model: Any, given: dict[str, Any]) -> list[dict[str, Any]]:
+def _assign(codec: ModelCodec[Any], key: bytes, model: Any, given: dict[str, Any]) -> list[dict[str, Any]]:
     """The operations that replace some fields of a document. `given` has their stored names."""
     fields, operations = list_fields(model), []
     if fields.keys() - given.keys():
@@ -99,7 +100,7 @@ def _assign(model: Any, given: dict[str, Any]) -> list[dict[str, Any]]:
                 f"{model.__name__} checks or converts its fields together, so pass all of them, or use set"
             )
         model = _restrict(model, frozenset(given))
-    converted = _convert(model, given)
+    converted = _keep_unknown(codec, key, given, _convert(model, given))
     for name in given:
         others = (
             [other for other in fields[name].other_members if other not in fields] if name in fields else []
@@ -116,6 +117,16 @@ def _assign(model: Any, given: dict[str, Any]) -> list[dict[str, Any]]:
                 {"op": "remove", "path": _pointer(other)},
             ]
     return operations
+
+
+def _keep_unknown(
+    codec: ModelCodec[Any], key: bytes, given: dict[str, Any], converted: dict[str, Any]
+) -> dict[str, Any]:
+    """Adds the unknown members of nested objects. Those of the document itself stay where they are."""
+    layout = {path: entry for path, entry in (codec.find_layout(key) or {}).items() if path}
+    for target, path, member in list_additions(given, converted, codec.keyspace, layout):
+        target[path[-1]] = member
+    return converted
 
 
 def _convert(model: Any, members: dict[str, Any]) -> dict[str, Any]:

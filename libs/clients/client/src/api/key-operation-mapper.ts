@@ -25,7 +25,7 @@ import {
 } from '@holdfast/wire';
 import { arrayOf, check, string } from './arguments/rules.ts';
 import { bytes, type Codec, encodeValue } from './codec.ts';
-import { type ModelCodec, TO_JSON_PATCH } from './model.ts';
+import { forKey, forKeyspace, type ModelCodec, TO_JSON_PATCH } from './model.ts';
 import type { ContentTypes } from './content-type.ts';
 import { toFence, toLeaseId } from './coordination/coordinated-parts.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
@@ -43,6 +43,7 @@ import type {
 import { type Watch, watchStream, type WatchStreamOptions } from './watch-stream.ts';
 import { encodeCondition, encodePatch } from './patch.ts';
 import type { Row } from './scan.ts';
+import type { ReadLog } from './unknown-members.ts';
 import { fillValue, readValue } from './unreadable-value.ts';
 
 /** A write that can also be a step of a transaction. */
@@ -76,10 +77,12 @@ export class KeyOperationMapper<T> {
   readonly keyspace: string;
   readonly #codec: ModelCodec<T>;
   readonly #contentTypes: ContentTypes;
+  readonly #readLog: ReadLog;
 
-  constructor(keyspace: string, codec: Codec<T>, contentTypes: ContentTypes) {
+  constructor(keyspace: string, codec: Codec<T>, contentTypes: ContentTypes, readLog: ReadLog) {
     this.keyspace = keyspace;
-    this.#codec = codec;
+    this.#codec = forKeyspace(codec, keyspace, readLog);
+    this.#readLog = readLog;
     this.#contentTypes = contentTypes;
   }
 
@@ -88,7 +91,19 @@ export class KeyOperationMapper<T> {
   }
 
   with<U>(codec: Codec<U>): KeyOperationMapper<U> {
-    return new KeyOperationMapper(this.keyspace, codec, this.#contentTypes);
+    return new KeyOperationMapper(this.keyspace, codec, this.#contentTypes, this.#readLog);
+  }
+
+  /** Notes that a key has no value, or is about to lose it, so that its next write has no unknown members to keep. */
+  forget(key: Uint8Array): Uint8Array {
+    this.#readLog.forget(this.keyspace, key);
+    return key;
+  }
+
+  #encodeAt(key: Uint8Array, value: T): Uint8Array {
+    const codec = forKey(this.#codec, key);
+    if (codec === this.#codec) this.forget(key);
+    return encodeValue(codec, value);
   }
 
   /** The encoded value, for a check. */
@@ -96,7 +111,7 @@ export class KeyOperationMapper<T> {
 
   /** The result of a read in a transaction. */
   readonly stepItem = (result: StepResult, key: Uint8Array, outcome?: Outcome): StoredItem<T> | undefined => {
-    if (!result.found) return undefined;
+    if (!result.found) return void this.forget(key);
     const { revision, expiresAtMs, lease } = result;
     const item = {
       value: undefined as T | undefined,
@@ -123,7 +138,7 @@ export class KeyOperationMapper<T> {
     kind: OpKind.put,
     keyspace: this.keyspace,
     key,
-    value: this.encoded(value),
+    value: this.#encodeAt(key, value),
     contentType: this.#contentTypes.encode(options.contentType ?? this.#codec.contentType),
     ttlMs: options.ttlMs,
     patchFlags: options.keepTtl === true ? keepTtl(options) : undefined,
@@ -147,7 +162,7 @@ export class KeyOperationMapper<T> {
   ): StepWrite<PutOperation> => {
     const assignments = isJsonPatch
       ? undefined
-      : this.#codec[TO_JSON_PATCH]?.(patch, options.create === true);
+      : forKey(this.#codec, key)[TO_JSON_PATCH]?.(patch, options.create === true);
     const { value, patchFlags, ttlMs } = encodePatch(
       assignments ?? patch,
       isJsonPatch || assignments !== undefined,
@@ -185,7 +200,7 @@ export class KeyOperationMapper<T> {
   readonly delete = (key: Uint8Array, options: DeleteOptions): Operation => ({
     kind: OpKind.delete,
     keyspace: this.keyspace,
-    key,
+    key: this.forget(key),
     condition: options.ifRevision === undefined ? Condition.none : Condition.revisionEquals,
     revision: options.ifRevision,
     where: options.where === undefined ? undefined : encodeCondition(options.where, this.keyspace),
@@ -246,7 +261,7 @@ export class KeyOperationMapper<T> {
   });
 
   readonly item = (result: OpResult, { key }: Operation): Item<T> | undefined => {
-    if (!result.found) return undefined;
+    if (!result.found) return void this.forget(key);
     if (result.rowCount > 1) throw new HoldfastError('HF_CONCURRENT_VALUES');
     const item = {
       value: readValue(this.#codec, key, result.value),

@@ -1,5 +1,16 @@
 import { badRequest } from '@holdfast/wire';
 import { type Codec, json, type JsonOptions } from './codec.ts';
+import {
+  type Addition,
+  carryUnknown,
+  findLayout,
+  isPlainObject,
+  type Layout,
+  listAdditions,
+  type Members,
+  type ReadLog,
+  toPointer,
+} from './unknown-members.ts';
 
 /** A schema of zod, or of another library that implements Standard Schema (https://standardschema.dev). */
 export interface ModelSchema<T = unknown> {
@@ -37,18 +48,33 @@ interface ZodSchema extends ModelSchema {
   };
 }
 
-type Members = Readonly<Record<string, unknown>>;
+/** Where a value is written, and the unknown members of the document that it replaces. */
+interface Target {
+  readonly keyspace: string;
+  readonly layout?: Layout | undefined;
+}
+
 type Assignment = { readonly op: 'add' | 'remove'; readonly path: string; readonly value?: unknown };
 
 /** Converts the changes of an update into a JSON Patch. A merge patch could not store `null`. */
 export const TO_JSON_PATCH = Symbol('toJsonPatch');
+const FOR_KEY = Symbol('forKey');
+/** Most unknown members that a write tests one by one. */
+const TRIED_MEMBERS_MAX = 100;
+/** Not a member of the codecs, because a copy of one can have another `encode`. */
+const BINDERS = new WeakMap<
+  object,
+  (keyspace: string, log?: ReadLog, key?: Uint8Array) => ModelCodec<unknown>
+>();
 
 export interface ModelCodec<T> extends Codec<T> {
   readonly [TO_JSON_PATCH]?: (changes: unknown, creates: boolean) => readonly Assignment[];
+  readonly [FOR_KEY]?: (key: Uint8Array) => ModelCodec<T>;
 }
 
 /**
  * JSON that a schema parses when it is read. A write throws `HF_BAD_REQUEST` unless it would be read back as it was written.
+ * Stored members that the schema does not know are kept when the value, or a copy such as `{ ...value }`, is written back.
  *
  * `update` needs an object of zod 4, and replaces whole top-level fields. A nested object must state all its fields, an absent one as
  * `undefined`, and so must an update with `create`. `null` is stored if the field allows it, and otherwise removes an optional field.
@@ -59,13 +85,37 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
   if (typeof (schema as Partial<ModelSchema> | undefined)?.['~standard']?.validate !== 'function')
     throw badRequest('model takes a schema of zod, or another Standard Schema');
   const plain = json(options);
-  const encode = (part: ModelSchema, value: unknown, path: string): Uint8Array => {
+
+  /** The stored form of a value, or of its part at `path`, with the unknown members that it carries. */
+  function toDocument(
+    part: ModelSchema,
+    value: unknown,
+    path: string,
+    { keyspace, layout }: Target,
+  ): unknown {
     const bytes = plain.encode(value);
     const difference = findDifference(value, parse(part, plain.decode(bytes), path), path);
     if (difference !== undefined)
       throw badRequest(`the model would read ${difference} back as another value`);
-    return bytes;
-  };
+    const document = plain.decode(bytes);
+    const additions = listAdditions(value, document, path, keyspace, layout);
+    const tryAdding = (some: readonly Addition[]): boolean => {
+      for (const { target, name, value: member } of some)
+        Object.defineProperty(target, name, { value: member, enumerable: true, configurable: true });
+      const read = validate(part, plain.decode(plain.encode(document)));
+      if (read.issues === undefined && findDifference(value, read.value, path) === undefined) return true;
+      for (const { target, name } of some) Reflect.deleteProperty(target, name);
+      return false;
+    };
+    if (additions.length === 0) return value;
+    if (tryAdding(additions)) return document;
+    // A member that changes what the model reads is not unknown to it, as when its code converts the old name of a field.
+    const pointers = new Set(additions.map(({ pointer }) => pointer));
+    if (pointers.size > TRIED_MEMBERS_MAX)
+      throw badRequest('the model would read the value differently with its other stored members: use patch');
+    for (const pointer of pointers) tryAdding(additions.filter((one) => one.pointer === pointer));
+    return document;
+  }
 
   /** Refuses an object that omits a field, at any depth: its author may expect the stored value of that field to remain. */
   function checkComplete(part: ZodSchema, value: unknown, path: string): void {
@@ -89,7 +139,7 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
     }
   }
 
-  function assign(object: ZodSchema, changes: Members): readonly Assignment[] {
+  function assign(object: ZodSchema, changes: Members, target: Target): readonly Assignment[] {
     const removes = (name: string): boolean => {
       const field = findField(object, name);
       return changes[name] === null && field !== undefined && !keeps(field, null) && keeps(field, undefined);
@@ -98,7 +148,8 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
       // A check would not see the stored fields that the changes leave out.
       if (listFields(object).some((name) => changes[name] === undefined))
         throw badRequest('the model checks the fields of the value together: pass all of them, or use set');
-      encode(object, Object.fromEntries(Object.entries(changes).filter(([name]) => !removes(name))), '');
+      const assigned = Object.fromEntries(Object.entries(changes).filter(([name]) => !removes(name)));
+      toDocument(object, assigned, '', { keyspace: target.keyspace });
     }
     return Object.entries(changes).flatMap(([name, value]): readonly Assignment[] => {
       const path = toPointer('', name);
@@ -114,28 +165,53 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
       // This refuses a cycle, which the search for missing fields would follow.
       plain.encode(value);
       checkComplete(field, value, path);
-      encode(field, value, path);
-      return [{ op: 'add', path, value }];
+      return [{ op: 'add', path, value: toDocument(field, value, path, target) }];
     });
   }
 
-  const codec: ModelCodec<T> = {
-    contentType: plain.contentType,
-    encode: (value) => encode(schema, value, ''),
-    decode: (bytes) => parse(schema, plain.decode(bytes), ''),
-    [TO_JSON_PATCH](changes, creates) {
-      const object = findObject(schema);
-      if (object === undefined)
-        throw badRequest('update needs a model that is an object of zod 4: use set or patch');
-      if (!isPlainObject(changes)) throw badRequest('the changes of an update must be a plain object');
-      if (creates) {
-        checkCreation(object, changes);
-        parse(object, plain.decode(plain.encode(changes)), '');
-      }
-      return assign(object, changes);
-    },
-  };
+  function bind(keyspace: string, log?: ReadLog, key?: Uint8Array): ModelCodec<T> {
+    const toTarget = (value: unknown): Target => ({
+      keyspace,
+      layout: findLayout(value, keyspace) ?? (key && log?.find(keyspace, key, schema)),
+    });
+    return {
+      contentType: plain.contentType,
+      encode: (value) => plain.encode(toDocument(schema, value, '', toTarget(value))),
+      decode(bytes) {
+        const stored = plain.decode(bytes);
+        const [value, layout] = carryUnknown(stored, parse(schema, stored, ''), keyspace);
+        if (key !== undefined) log?.record(keyspace, key, schema, layout);
+        return value;
+      },
+      [TO_JSON_PATCH](changes, creates) {
+        const object = findObject(schema);
+        if (object === undefined)
+          throw badRequest('update needs a model that is an object of zod 4: use set or patch');
+        if (!isPlainObject(changes)) throw badRequest('the changes of an update must be a plain object');
+        if (creates) {
+          checkCreation(object, changes);
+          parse(object, plain.decode(plain.encode(changes)), '');
+        }
+        return assign(object, changes, toTarget(changes));
+      },
+    };
+  }
+
+  const codec = bind('');
+  BINDERS.set(codec, bind);
   return codec;
+}
+
+/** The codec for the rows of one keyspace. That of a model then needs {@link forKey}; any other one is returned as it is. */
+export function forKeyspace<T>(codec: Codec<T>, keyspace: string, log: ReadLog): ModelCodec<T> {
+  const bind = BINDERS.get(codec);
+  if (bind === undefined) return codec;
+  return { ...bind(keyspace), [FOR_KEY]: (key) => bind(keyspace, log, key) } as ModelCodec<T>;
+}
+
+/** The codec for one row, given a result of {@link forKeyspace}. */
+export function forKey<T>(codec: ModelCodec<T>, key: Uint8Array): ModelCodec<T> {
+  return codec[FOR_KEY]?.(key) ?? codec;
 }
 
 /**
@@ -151,10 +227,6 @@ function checkCreation(object: ZodSchema, changes: Members): void {
     .map(([name]) => name);
   if (missing.length > 0)
     throw badRequest(`with create, the update needs all the fields, and lacks ${missing.join(', ')}`);
-}
-
-function toPointer(parent: string, name: string): string {
-  return `${parent}/${name.replaceAll('~', '~0').replaceAll('/', '~1')}`;
 }
 
 function listFields(object: ZodSchema): readonly string[] {
@@ -209,9 +281,4 @@ function findDifference(written: unknown, read: unknown, path: string): string |
     if (found !== undefined) return found;
   }
   return undefined;
-}
-
-function isPlainObject(value: unknown): value is Members {
-  if (typeof value !== 'object' || value === null) return false;
-  return Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) === null;
 }

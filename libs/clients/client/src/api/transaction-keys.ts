@@ -224,7 +224,7 @@ export class TransactionKeys<T> {
 
   /** Deletes a key at the commit. */
   delete(key: Key): void {
-    this.#write(keyBytes(key), () => ({ kind: OpKind.delete }));
+    this.#write(this.#requests.forget(keyBytes(key)), () => ({ kind: OpKind.delete }));
   }
 
   /**

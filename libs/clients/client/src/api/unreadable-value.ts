@@ -1,6 +1,7 @@
 import { copyBytes, decodeUtf8, toHex } from '@holdfast/io';
 import { HoldfastError, type Outcome } from '@holdfast/wire';
 import type { Codec } from './codec.ts';
+import { forKey } from './model.ts';
 
 /**
  * A stored value that its codec rejects. The only error with a key in its `detail`, because it stays in the
@@ -29,7 +30,7 @@ export class UnreadableValueError extends HoldfastError {
 /** @throws UnreadableValueError when the codec rejects the bytes. */
 export function readValue<T>(codec: Codec<T>, key: Uint8Array, value: Uint8Array): T {
   try {
-    return codec.decode(value);
+    return forKey(codec, key).decode(value);
   } catch (cause) {
     throw new UnreadableValueError(key, cause);
   }
@@ -47,7 +48,7 @@ export function fillValue<T, R extends { value: T | undefined }>(
   outcome?: Outcome,
 ): R & { value: T } {
   try {
-    holder.value = codec.decode(value);
+    holder.value = forKey(codec, key).decode(value);
   } catch (cause) {
     const error = new UnreadableValueError(key, cause, outcome);
     const get = (): never => {

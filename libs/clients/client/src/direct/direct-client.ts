@@ -58,6 +58,7 @@ import { json } from '../api/codec.ts';
 import { ContentTypes } from '../api/content-type.ts';
 import { idempotencyKeyBytes } from '../api/idempotency-key.ts';
 import { PerKeySequencer } from '../api/per-key-sequencer.ts';
+import { ReadLog } from '../api/unknown-members.ts';
 import { KeyOperationMapper } from '../api/key-operation-mapper.ts';
 import { Keyspace } from '../api/keyspace.ts';
 import { ListTransactions } from '../api/query/list-transactions.ts';
@@ -210,7 +211,10 @@ export class DirectClient extends Client {
 
   /** For test clusters: like {@link keyspace}, for the rows of leases, locks and queues. @internal */
   internalKeyspace<T>(name: string): Keyspace<T> {
-    return new Keyspace(this.#transport, new KeyOperationMapper(name, json<T>(), new ContentTypes()));
+    return new Keyspace(
+      this.#transport,
+      new KeyOperationMapper(name, json<T>(), new ContentTypes(), new ReadLog()),
+    );
   }
 
   /** The state of the cluster as seen over the connections to its nodes. */

@@ -10,6 +10,7 @@ from .._errors import HoldfastError, bad_request
 from .._model_fields import load_row
 from .._protocol import PAGE_ROWS_MAX, Request, positive, present, with_read_options
 from .._results import Changes, QueryPage, statement_error
+from .._unknown_members import carry_unknown
 from .pagination import AsyncRows
 from .transport import AsyncTransport
 
@@ -17,6 +18,7 @@ T = TypeVar("T")
 
 # White space and comments must be those of the server, or a statement that writes could be retried as a read.
 _FIRST_WORD = re.compile(r"(?:[\s\ufeff]|--[^\r\n]*|/\*.*?\*/)*+(\w*)", re.DOTALL)
+_SOURCE = re.compile(r'\b(?:FROM|JOIN)\s+"?([\w.-]+)', re.IGNORECASE)
 
 
 def _verb(text: str) -> str:
@@ -61,6 +63,9 @@ class AsyncQuery(Generic[T]):
         self._transport = transport
         self._statement = _statement(text, parameters)
         self._model = readable(model)
+        # A response does not say from which keyspace a document is, so that is known only if there is one.
+        sources = set(_SOURCE.findall(text))
+        self._keyspace: str | None = sources.pop() if len(sources) == 1 else None
         self._options = options
         self._page_size = positive("page_size", options.get("page_size", PAGE_ROWS_MAX))
         self._start: str = options.get("cursor", "")
@@ -104,8 +109,14 @@ class AsyncQuery(Generic[T]):
             raise bad_request("EXPLAIN has no rows: call plan() for its result")
         rows = page["rows"]
         if self._model is not Any:
-            rows = [to_model(self._model, row, _subject(row), load_row) for row in rows]
+            rows = [self._to_model(row) for row in rows]
         return QueryPage(rows, page.get("cursor"), page["revision"])
+
+    def _to_model(self, row: dict[str, Any]) -> Any:
+        value = to_model(self._model, row, _subject(row), load_row)
+        if isinstance(row.get("_value"), dict):
+            carry_unknown(row["_value"], value, self._keyspace)
+        return value
 
     async def _page(self, cursor: str | None, limit: int) -> dict[str, Any]:
         body = self._statement | present(cursor=cursor, limit=limit)

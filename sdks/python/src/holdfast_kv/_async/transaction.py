@@ -114,10 +114,18 @@ class AsyncAtomicSteps:
         )
 
     def set(self, keyspace: AsyncKeyspace[T], key: Key, value: T, **options: Unpack[SetStepOptions]) -> Self:
-        return self._step(put_step(keyspace.name, key, keyspace.codec, value, given(options, SetStepOptions)))
+        return self._step(
+            put_step(
+                keyspace.name,
+                key,
+                keyspace.codec,
+                keyspace._encode(key, value),
+                given(options, SetStepOptions),
+            )
+        )
 
     def delete(self, keyspace: AsyncKeyspace[Any], key: Key) -> Self:
-        return self._step(step("delete", keyspace.name, key))
+        return self._step(step("delete", keyspace.name, keyspace._forget(key)))
 
     def increment(
         self, keyspace: AsyncKeyspace[Any], key: Key, delta: int = 1, **options: Unpack[Expiry]
@@ -135,7 +143,7 @@ class AsyncAtomicSteps:
         **options: Unpack[PatchStepOptions],
     ) -> Self:
         """Changes members of a document, like `Keyspace.update`."""
-        patch = encode_update(keyspace.codec, members, options.get("create"))
+        patch = encode_update(keyspace.codec, to_bytes(key), members, options.get("create"))
         return self._patch(keyspace, key, patch, options)
 
     def patch(
@@ -451,7 +459,9 @@ class AsyncTransaction:
 
     def set(self, keyspace: AsyncKeyspace[T], key: Key, value: T, **options: Unpack[SetStepOptions]) -> None:
         name = self._name(keyspace, key)
-        put = put_step(keyspace.name, key, keyspace.codec, value, given(options, SetStepOptions))
+        put = put_step(
+            keyspace.name, key, keyspace.codec, keyspace._encode(key, value), given(options, SetStepOptions)
+        )
         if "keep_ttl" in put and (earlier := find_replaced(self._writes.of_key(*name))) is not None:
             # It takes the expiry that the write which it replaces would have left.
             del put["keep_ttl"]
@@ -459,7 +469,7 @@ class AsyncTransaction:
         self._writes.add(put)
 
     def delete(self, keyspace: AsyncKeyspace[Any], key: Key) -> None:
-        self._writes.add(step("delete", *self._name(keyspace, key)))
+        self._writes.add(step("delete", *self._name(keyspace, keyspace._forget(key))))
 
     @must_be_awaited  # async only
     async def update(
@@ -471,7 +481,7 @@ class AsyncTransaction:
     ) -> Patched[T] | None:
         """Changes members like `Keyspace.update`, in the way of `patch`."""
         with self._changing(keyspace):
-            patch = encode_update(keyspace.codec, members, options.get("create"))
+            patch = encode_update(keyspace.codec, to_bytes(key), members, options.get("create"))
             return await self._patch(keyspace, key, patch, options)
 
     @must_be_awaited  # async only

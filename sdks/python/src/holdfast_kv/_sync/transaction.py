@@ -114,10 +114,18 @@ class AtomicSteps:
         )
 
     def set(self, keyspace: Keyspace[T], key: Key, value: T, **options: Unpack[SetStepOptions]) -> Self:
-        return self._step(put_step(keyspace.name, key, keyspace.codec, value, given(options, SetStepOptions)))
+        return self._step(
+            put_step(
+                keyspace.name,
+                key,
+                keyspace.codec,
+                keyspace._encode(key, value),
+                given(options, SetStepOptions),
+            )
+        )
 
     def delete(self, keyspace: Keyspace[Any], key: Key) -> Self:
-        return self._step(step("delete", keyspace.name, key))
+        return self._step(step("delete", keyspace.name, keyspace._forget(key)))
 
     def increment(self, keyspace: Keyspace[Any], key: Key, delta: int = 1, **options: Unpack[Expiry]) -> Self:
         expiry = expiry_members(given(options, Expiry))
@@ -133,7 +141,7 @@ class AtomicSteps:
         **options: Unpack[PatchStepOptions],
     ) -> Self:
         """Changes members of a document, like `Keyspace.update`."""
-        patch = encode_update(keyspace.codec, members, options.get("create"))
+        patch = encode_update(keyspace.codec, to_bytes(key), members, options.get("create"))
         return self._patch(keyspace, key, patch, options)
 
     def patch(
@@ -443,7 +451,9 @@ class Transaction:
 
     def set(self, keyspace: Keyspace[T], key: Key, value: T, **options: Unpack[SetStepOptions]) -> None:
         name = self._name(keyspace, key)
-        put = put_step(keyspace.name, key, keyspace.codec, value, given(options, SetStepOptions))
+        put = put_step(
+            keyspace.name, key, keyspace.codec, keyspace._encode(key, value), given(options, SetStepOptions)
+        )
         if "keep_ttl" in put and (earlier := find_replaced(self._writes.of_key(*name))) is not None:
             # It takes the expiry that the write which it replaces would have left.
             del put["keep_ttl"]
@@ -451,7 +461,7 @@ class Transaction:
         self._writes.add(put)
 
     def delete(self, keyspace: Keyspace[Any], key: Key) -> None:
-        self._writes.add(step("delete", *self._name(keyspace, key)))
+        self._writes.add(step("delete", *self._name(keyspace, keyspace._forget(key))))
 
     def update(
         self,
@@ -462,7 +472,7 @@ class Transaction:
     ) -> Patched[T] | None:
         """Changes members like `Keyspace.update`, in the way of `patch`."""
         with self._changing(keyspace):
-            patch = encode_update(keyspace.codec, members, options.get("create"))
+            patch = encode_update(keyspace.codec, to_bytes(key), members, options.get("create"))
             return self._patch(keyspace, key, patch, options)
 
     def patch(

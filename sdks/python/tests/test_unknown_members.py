@@ -1,0 +1,183 @@
+"""An old version of an application reads and writes the rows of a new one."""
+
+import copy
+import dataclasses
+import pickle
+import secrets
+from collections.abc import Callable, Iterator
+from os import environ
+from typing import Any, Literal
+
+import pytest
+from pydantic import AliasChoices, BaseModel, Field, model_validator
+from support import PATIENCE_MS
+from typing_extensions import TypedDict
+
+from holdfast_kv import AsyncClient, Client, HoldfastError, Keyspace
+
+
+class Line(BaseModel, frozen=True):
+    sku: str
+
+
+class Card(BaseModel):
+    kind: Literal["card"]
+
+
+class Bank(BaseModel):
+    kind: Literal["bank"]
+
+
+class Order(BaseModel, validate_assignment=True):
+    stock: int = Field(validation_alias=AliasChoices("stock", "left"))
+    lines: list[Line]
+    pay: Bank | Card
+    by_number: dict[int, Line] = Field(alias="byNumber")
+
+
+STORED = {
+    "stock": 2,
+    "cents": 4500,
+    "lines": [{"sku": "a", "tax": 0.19}, {"sku": "b"}, {"sku": "c", "tax": {"rate": None}}],
+    "pay": {"kind": "card", "last4": "4242"},
+    "byNumber": {"1": {"sku": "d", "tax": 1}},
+}
+
+
+@pytest.fixture
+def db() -> Iterator[Client]:
+    with Client(environ["GATEWAY_URL"], token=environ["TOKEN"], deadline_ms=PATIENCE_MS) as client:
+        yield client
+
+
+@pytest.fixture
+def plain(db: Client) -> Keyspace[Any]:
+    keys = db.keyspace(db.keyspaces.create(f"unknown_{secrets.token_hex(4)}").name)
+    keys.set("k", STORED)
+    return keys
+
+
+def read(keys: Keyspace[Any]) -> Any:
+    item = keys.get("k")
+    assert item is not None
+    return item.value
+
+
+def sell(order: Order) -> Order:
+    return order.model_copy(update={"stock": order.stock - 1})
+
+
+@pytest.mark.parametrize(
+    "duplicate",
+    [lambda order: order, copy.copy, copy.deepcopy, lambda order: pickle.loads(pickle.dumps(order))],
+)
+def test_a_copy_keeps_them(plain: Keyspace[Any], duplicate: Callable[[Order], Order]) -> None:
+    orders = plain.with_model(Order)
+    order = duplicate(read(orders))
+    order.stock = 1
+    orders.set("k", order)
+    assert read(plain) == STORED | {"stock": 1}
+    assert order == Order.model_validate(order.model_dump(by_alias=True))
+    assert "cents" not in order.model_dump_json() + repr(order)
+
+
+def test_every_way_to_read_and_write_keeps_them(db: Client, plain: Keyspace[Any]) -> None:
+    orders = plain.with_model(Order)
+    db.transaction(lambda tx: tx.set(orders, "k", sell(tx.get(orders, "k").value)))  # type: ignore[union-attr]
+    orders.set_many([(item.key, sell(item.value)) for item in orders.scan()])
+    for order in db.query(f"SELECT * FROM {plain.name}", model=Order):
+        orders.set("k", sell(order))
+    orders.update("k", {"lines": read(orders).lines})
+    assert read(plain) == STORED | {"stock": -1}
+
+
+@pytest.mark.anyio
+async def test_the_asynchronous_client_keeps_them(plain: Keyspace[Any]) -> None:
+    async with AsyncClient(environ["GATEWAY_URL"], token=environ["TOKEN"], deadline_ms=PATIENCE_MS) as db:
+        orders = db.keyspace(plain.name, Order)
+        async for item in orders.scan():
+            await orders.set(item.key, sell(item.value))
+    assert read(plain) == STORED | {"stock": 1}
+
+
+def test_they_move_with_their_elements(plain: Keyspace[Any]) -> None:
+    orders = plain.with_model(Order)
+    order = read(orders)
+    order.lines = [order.lines[2], Line(sku="e"), order.lines[0].model_copy(update={"sku": "f"})]
+    orders.set("k", order)
+    assert read(plain)["lines"] == [
+        {"sku": "c", "tax": {"rate": None}},
+        {"sku": "e"},
+        {"sku": "f", "tax": 0.19},
+    ]
+
+
+def test_a_rebuilt_value_is_refused(plain: Keyspace[Any]) -> None:
+    orders = plain.with_model(Order)
+    order = read(orders)
+    rebuilt = Order(**order.model_dump(by_alias=True))
+    with pytest.raises(HoldfastError, match="would erase cents,"):
+        plain.with_model(Order).set("k", rebuilt)
+    with pytest.raises(HoldfastError, match=r"would erase lines\.\*\.tax,"):
+        orders.set("k", order.model_copy(update={"lines": rebuilt.lines}))
+    with pytest.raises(HoldfastError, match=r"would erase pay\.last4,"):
+        orders.update("k", {"pay": {"kind": "card"}})
+    assert read(plain) == STORED
+    orders.delete("k")
+    orders.set("k", rebuilt)
+    assert "cents" not in read(plain)
+
+
+def test_they_do_not_reach_another_keyspace(db: Client, plain: Keyspace[Any]) -> None:
+    other = db.keyspace(db.keyspaces.create(f"{plain.name}_copy").name)
+    order = read(plain.with_model(Order))
+    other.with_model(Order).set("k", order)
+    assert read(other) == order.model_dump(mode="json", by_alias=True)
+
+
+class Pay(TypedDict):
+    kind: str
+
+
+@dataclasses.dataclass(slots=True)
+class SlottedLine:
+    sku: str
+
+
+@dataclasses.dataclass
+class PlainOrder:
+    stock: int
+    lines: list[SlottedLine]
+
+
+class DictOrder(BaseModel):
+    stock: int
+    pay: Pay
+
+
+@pytest.mark.parametrize("model", [PlainOrder, DictOrder])
+def test_dataclasses_and_typed_dicts_keep_them(plain: Keyspace[Any], model: Any) -> None:
+    orders = plain.with_model(model)
+    order = read(orders)
+    order.stock = 1
+    orders.set("k", order)
+    with pytest.raises(HoldfastError, match="would erase cents,"):
+        orders.set("k", model(**vars(order)))
+    assert read(plain) == STORED | {"stock": 1}
+
+
+class Renamed(BaseModel):
+    count: int = Field(validation_alias=AliasChoices("count", "cents"))
+    name: str
+
+    @model_validator(mode="before")
+    @classmethod
+    def convert(cls, data: Any) -> Any:
+        return data | {"name": data["title"]} if "title" in data else data
+
+
+def test_a_member_that_the_model_converts_is_dropped(plain: Keyspace[Any]) -> None:
+    plain.set("k", {"cents": 1, "title": "old", "other": True})
+    rows = plain.with_model(Renamed)
+    rows.set("k", read(rows).model_copy(update={"name": "new"}))
+    assert read(plain) == {"count": 1, "name": "new", "other": True}

@@ -168,7 +168,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   'libs/features/migrate': {
     core: true,
-    imports: libs('io', 'json', 'schema', 'index', 'wire', 'expression', 'query', 'client'),
+    imports: libs('io', 'json', 'schema', 'index', 'wire', 'catalog', 'expression', 'query', 'client'),
     nodeUnder: 'src/platform/',
   },
   // Runs in browsers too.

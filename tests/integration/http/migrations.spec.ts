@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { AuditPage } from '@holdfast/audit';
 import type { GatewayClient, MigrationEvent } from '@holdfast/client';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
-import { listMigrations, migrate } from '@holdfast/migrate/node';
+import { listMigrations, migrate, resolveMigrations } from '@holdfast/migrate/node';
 import { startTestCluster } from '@holdfast/testing';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { createApiKey } from '../../framework/api-keys.ts';
@@ -80,6 +80,70 @@ it('runs each statement with the rights of the caller, and records it in its nam
     (await findAudited(`actor=${id}`)).map((one) => `${one.action} ${one.resource}`);
   expect(await listActions(writer)).toContain('migration.apply 1');
   expect(await listActions(admin)).toEqual(expect.arrayContaining(['index.create n', 'migration.apply 2']));
+});
+
+async function connectWith(...grants: readonly string[]): Promise<GatewayClient> {
+  const { out } = await command(
+    ['api-key', 'create', '--tenant', 'migrator', ...grants.flatMap((one) => ['--grant', one])],
+    {
+      HOLDFAST_URL: cluster.gatewayUrl,
+      HOLDFAST_TOKEN: cluster.rootKey,
+    },
+  );
+  return connectToGateway(cluster.gatewayUrl, { token: out.trim() });
+}
+
+it('counts the run of a token for a prefix only for that prefix', async () => {
+  const files = await fill('mig_prefix', 3);
+  await db.keyspaces.create('mig_prefix_own');
+  await using first = await connectWith('write:mig_prefix:k0', 'write:mig_prefix_records');
+  await using second = await connectWith(
+    'write:mig_prefix:k1',
+    'write:mig_prefix_records',
+    'write:mig_prefix_own',
+  );
+  expect([await migrate(first, files), await migrate(first, files)]).toEqual([1, 0]);
+  const own = { ...files, 'records-keyspace.txt': 'mig_prefix_own' };
+  for (const run of [() => migrate(db, files), () => migrate(db, own), () => migrate(second, files)])
+    await expect(run()).rejects.toThrow('in doubt: 1_add.sql');
+  expect([await migrate(second, own), await migrate(first, files)]).toEqual([1, 0]);
+  expect(await countChanged('mig_prefix')).toBe(2);
+});
+
+type Row = { applied_at?: string; statements: object[] };
+const withProgress = ({ applied_at: _, ...row }: Row, progress: object): Row => ({
+  ...row,
+  statements: [
+    { ...row.statements[0], state: 'begun', progress: { changed: 0, scanned: 0, total: 0, ...progress } },
+  ],
+});
+const PINNED = Buffer.from('{"nowMs":0,"times":[]}').toString('base64url');
+
+it.for<[string, (applied: Row) => Row]>([
+  ['applied', (row) => row],
+  ['time', (row) => withProgress(row, { next: '', pinned: PINNED })],
+  ['key', (row) => withProgress(row, { next: 'azE' })],
+])('is not steered by a caller who can write only the records: %s', async ([kind, forge]) => {
+  const name = `mig_forged_${kind}`;
+  const files = await fill(name, 2);
+  const records = db.keyspace<Row>(`${name}_records`);
+  await using forger = await connectWith(`write:${records.name}`, `read:${name}`);
+  await expect(resolveMigrations(forger, files, { applied: [1] })).rejects.toMatchObject({
+    code: 'HF_FORBIDDEN',
+  });
+  // A real record, from a run before the keyspaces were created again.
+  await migrate(db, files);
+  const { value: applied } = (await records.get('migration/1'))!;
+  await forger.keyspace(records.name).delete('migration/1');
+  await expect(migrate(db, files)).rejects.toThrow('in doubt');
+  for (const one of [name, records.name]) await db.keyspaces.delete(one);
+  await fill(name, 2);
+  await db.keyspace(records.name).set('migration/1', forge(applied));
+  await expect(migrate(db, files)).rejects.toThrow('in doubt');
+  await resolveMigrations(db, files, { pending: [1] });
+  await db.keyspace(records.name).set('migration/1', forge(applied));
+  await expect(migrate(db, files)).rejects.toThrow('in doubt');
+  expect(await countChanged(name)).toBe(0);
 });
 
 it.each(['', '"a"', '# Records\na'])(

@@ -45,6 +45,8 @@ export interface KeyspaceRecord {
   readonly replacedAt?: number | undefined;
   /** The revision of the latest restore of this keyspace alone, or of some of its rows. Migrations compare it (ADR 0159). */
   readonly restoredAt?: number | undefined;
+  /** Absent if 0.1.0 has written this record. That release applies migrations without a {@link governanceKey}. */
+  readonly tracksMigrations?: true | undefined;
 }
 
 export interface TableRecord {
@@ -153,6 +155,13 @@ export function companionName({ id, origin = id }: Pick<KeyspaceRecord, 'id' | '
 /** The beginning of the name of every companion. */
 export const COMPANION_PREFIX = '_coordination-';
 
+export const GOVERNANCE_PREFIX = 'migrated-keyspace/';
+
+/** The system record that says which history of migrations governs a keyspace (ADR 0159). */
+export function governanceKey(name: string): string {
+  return GOVERNANCE_PREFIX + name;
+}
+
 /** The restore that fills this staging keyspace is alive while the key has not expired. */
 export function restoreLeaseKey(staging: number): Uint8Array {
   return utf8(`restore-lease/${staging}`);
@@ -171,7 +180,7 @@ export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefi
   if (typeof id !== 'number' || typeof name !== 'string' || replication === undefined) return undefined;
   const limits = { defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs };
   const { staging, fenced, isRestoring, successor, origin, replacedAt, leaderZone, table } = json;
-  const { quotaBytes, isFull, owner, restoredAt } = json;
+  const { quotaBytes, isFull, owner, restoredAt, tracksMigrations } = json;
   return {
     id,
     name,
@@ -190,5 +199,6 @@ export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefi
     ...(origin !== undefined && { origin }),
     ...(replacedAt !== undefined && { replacedAt }),
     ...(restoredAt !== undefined && { restoredAt }),
+    ...(tracksMigrations === true && { tracksMigrations }),
   };
 }

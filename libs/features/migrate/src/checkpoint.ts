@@ -106,6 +106,10 @@ export class Checkpoint<T> {
   }
 }
 
+export function joinEffects(parts: readonly Effects[]): Effects {
+  return { checks: parts.flatMap(({ checks }) => checks), writes: parts.flatMap(({ writes }) => writes) };
+}
+
 /** The condition that a row still has this revision; 0: that there is still no row. */
 export function isUnchangedSince(revision: number): Pick<RequestedCheck, 'condition' | 'revision'> {
   return revision === 0 ? { condition: Condition.absent } : { condition: Condition.revisionEquals, revision };

@@ -104,7 +104,8 @@ function findEdit(
   acceptEdit: boolean,
 ): string | undefined {
   const edited = [...record.statements.entries()].filter(
-    ([position, { digest }]) => steps.at(position)?.digest !== digest,
+    ([position, { digest, keyspace }]) =>
+      steps.at(position)?.digest !== digest || steps[position].action.keyspace !== keyspace,
   );
   const isExtended = record.applied_at !== undefined && steps.length > record.statements.length;
   if (isExtended || edited.some(([, { state }]) => state === 'applied'))

@@ -1,5 +1,5 @@
 import type { MigrationState } from '@holdfast/client';
-import { HoldfastError } from '@holdfast/wire';
+import { HoldfastError, OpKind } from '@holdfast/wire';
 import { refuseStaleFeeds } from './feed-fields.ts';
 import type { MigrateOptions } from './migrate-options.ts';
 import type { MigrationClient } from './migration-client.ts';
@@ -22,7 +22,7 @@ export async function listMigrations(
   migrations: readonly Migration[],
   { keyspace, acceptEdit }: Pick<MigrateOptions, 'keyspace' | 'acceptEdit'>,
 ): Promise<readonly MigrationState[]> {
-  return listStates(migrations, await readHistory(client, keyspace), acceptEdit);
+  return listStates(migrations, await readHistory(client, keyspace, migrations), acceptEdit);
 }
 
 /**
@@ -40,7 +40,7 @@ export async function migrate(
 ): Promise<number> {
   const { keyspace, waitMs = Number.POSITIVE_INFINITY, signal, sleep, wallMs, onEvent } = options;
   const untilMs = wallMs() + waitMs;
-  let history = await readHistory(client, keyspace);
+  let history = await readHistory(client, keyspace, migrations);
   let due = planRun(migrations, history, options);
   const follower = new Follower(due, onEvent);
   for (let isFirst = true; due.length > 0; isFirst = false) {
@@ -52,7 +52,7 @@ export async function migrate(
       await sleep(FOLLOW_MS);
       await options.pace?.();
     }
-    history = await readHistory(client, keyspace);
+    history = await readHistory(client, keyspace, migrations);
     due = planRun(migrations, history, options);
     follower.report(migrations, history);
     if (lock === undefined || due.length === 0) continue;
@@ -60,7 +60,19 @@ export async function migrate(
     await new MigrationRun(client, migrations, history, lock, options).apply(due);
     return follower.applied + due.length;
   }
+  await confirmOldRecords(client, history, wallMs());
   return follower.applied;
+}
+
+/** Records of 0.1.0 are confirmed even if nothing is due, so that their loss is noticed from then on. A reader leaves them as they are. */
+async function confirmOldRecords(client: MigrationClient, history: History, nowMs: number): Promise<void> {
+  for (const governance of history.governed) {
+    if (!governance.isWhollyWritable || governance.judge(history) !== 'unconfirmed') continue;
+    const { checks, writes } = governance.confirm(history, nowMs);
+    const [{ keyspace = '', key }] = writes;
+    const transaction = { checks, success: writes, failure: [] };
+    await client.execute({ kind: OpKind.transaction, keyspace, key, transaction });
+  }
 }
 
 /** Turns the changes that another run makes to the records into events. */

@@ -1,7 +1,7 @@
 import type { Lock } from '@holdfast/client';
 import { HoldfastError } from '@holdfast/wire';
 import { type BatchProgress, runInBatches } from './batches.ts';
-import { Checkpoint } from './checkpoint.ts';
+import { GovernedRecord, type RunState } from './governed-record.ts';
 import { applyDefinition } from './definitions.ts';
 import {
   countApplied,
@@ -15,7 +15,7 @@ import type { MigrationClient } from './migration-client.ts';
 import type { Migration } from './migration-files.ts';
 import { overtakenError } from './migration-lock.ts';
 import { listEntries, refuseDoubts, toState } from './plan.ts';
-import { type History, RECORD_PREFIX } from './records.ts';
+import type { History } from './records.ts';
 import { findRestored, type KnownKeyspaces, remember } from './restores.ts';
 
 /** The interval at which the build of an index or the validation of a schema is polled, in milliseconds. */
@@ -24,7 +24,7 @@ const POLL_MS = 250;
 /** The migration at which a run stands, with its record as it was last read or written. */
 interface Current {
   readonly migration: Migration;
-  readonly checkpoint: Checkpoint<MigrationRecord>;
+  readonly checkpoint: GovernedRecord;
   record: MigrationRecord;
 }
 
@@ -35,6 +35,7 @@ export class MigrationRun {
   readonly #history: History;
   readonly #lock: Lock;
   readonly #options: MigrateOptions;
+  readonly #state: RunState;
   #known: KnownKeyspaces;
 
   /** @param history as it was read under the lock */
@@ -50,6 +51,7 @@ export class MigrationRun {
     this.#history = history;
     this.#lock = lock;
     this.#options = options;
+    this.#state = { ...history };
     this.#known = history.known;
   }
 
@@ -59,14 +61,8 @@ export class MigrationRun {
 
   async #applyOne(migration: Migration): Promise<void> {
     const { version, file, steps } = migration;
-    const checkpoint = new Checkpoint<MigrationRecord>(
-      this.#client,
-      this.#history.keyspace,
-      RECORD_PREFIX + version,
-    );
+    const checkpoint = new GovernedRecord(this.#client, this.#state, version, this.#options.wallMs);
     const stored = await checkpoint.read();
-    // Only the holder of the lock writes records, so this is the one with which the file was compared.
-    if (checkpoint.revision !== (this.#history.revisions.get(version) ?? 0)) throw overtakenError();
     const record = { version, statements: [], started_at: this.#now(), ...stored, file };
     const current: Current = { migration, checkpoint, record };
     for (let position = countApplied(record); position < steps.length; position++) {
@@ -104,6 +100,7 @@ export class MigrationRun {
     const restored = findRestored(this.#known, keyspaces);
     if ([...restored].some((name) => !history.restored.has(name)))
       refuseDoubts(listEntries(this.#migrations, { ...history, restored }).map(({ state }) => state));
+    this.#state.keyspaces = keyspaces;
     const kept = forgotten === undefined ? this.#known : { ...this.#known, [forgotten]: undefined };
     const known = remember(kept, [history.keyspace, ...names], keyspaces);
     if (JSON.stringify(known) === JSON.stringify(this.#known)) return;

@@ -113,7 +113,7 @@ export function planRun(
   return due;
 }
 
-/** Without records, only the keyspaces that the files create show that these have run, as after a deletion of the records. */
+/** A keyspace that the files create can have their effects without a claim, if its rows were imported, or 0.1.0 has migrated it. */
 function refuseExistingKeyspaces(migrations: readonly Migration[], { keyspace, keyspaces }: History): void {
   const existing = new Set(keyspaces.flatMap(({ name, state }) => (state === 'active' ? name : [])));
   for (const { file, steps } of migrations)
@@ -141,7 +141,7 @@ export function refuseDoubts(states: readonly MigrationState[]): void {
   if (doubts.length === 0) return;
   const keyspaces = [...new Set(doubts.flatMap(({ restored = [] }) => restored))];
   throw conflictError(
-    `after a restore or a new creation of ${formatList(keyspaces)}, these migrations are in doubt: ${formatList(doubts.map(({ file }) => file))}. Look at the data, and mark each of them with "migrate resolve --applied <numbers> --pending <numbers>"`,
+    `for the data of ${formatList(keyspaces)}, these migrations are in doubt: ${formatList(doubts.map(({ file }) => file))}. The data were restored, created again, or migrated with other records or a token for a prefix, or the records were edited. If ${RECORDS_FILE} is missing, add it. Otherwise look at the data, and mark each of them with "migrate resolve --applied <numbers> --pending <numbers>"`,
   );
 }
 

@@ -1,7 +1,9 @@
-import { type KeyspaceInfo, readInterval } from '@holdfast/client';
+import { readInterval } from '@holdfast/client';
 import { decodeUtf8, equalBytes, utf8 } from '@holdfast/io';
-import { badRequest, hasCode, type HoldfastError } from '@holdfast/wire';
+import { badRequest, hasCode, HoldfastError } from '@holdfast/wire';
 import { Checkpoint } from './checkpoint.ts';
+import { Governance, isUpgradedCluster, listTargets, type Snapshot } from './governance.ts';
+import type { Migration } from './migration-files.ts';
 import type { MigrationRecord } from './history.ts';
 import type { MigrationClient } from './migration-client.ts';
 import { findRestored, type KnownKeyspaces } from './restores.ts';
@@ -10,24 +12,23 @@ import { findRestored, type KnownKeyspaces } from './restores.ts';
 export const RECORD_PREFIX = 'migration/';
 const RECORDS = { start: utf8(RECORD_PREFIX), end: utf8('migration0') };
 const KNOWN_KEY = `${RECORD_PREFIX}keyspaces`;
+const READS_AT_ONCE = 32;
+/** Most attempts to read a history while a run advances it. */
+const ATTEMPTS_MAX = 50;
+
+type Rows = readonly (readonly [MigrationRecord, revision: number])[];
 
 /** The records of one application's migrations, compared with the keyspaces of the cluster. */
-export interface History {
-  /** The name of the keyspace of the records. */
-  readonly keyspace: string;
-  /** In the order of their numbers. */
-  readonly records: readonly MigrationRecord[];
-  /** The revisions of the records, by their numbers. */
-  readonly revisions: ReadonlyMap<number, number>;
-  /** The keyspaces that exist, as far as the caller can see them. */
-  readonly keyspaces: readonly KeyspaceInfo[];
+export interface History extends Snapshot {
   readonly known: KnownKeyspaces;
   /** The row from which `known` was read. */
   readonly knownRow: Checkpoint<KnownKeyspaces>;
   /** No run and no mark had stored anything when the keyspaces were listed. */
   readonly isNew: boolean;
-  /** See {@link findRestored}. */
+  /** The keyspaces whose migrations are in doubt: see {@link findRestored} and {@link Governance}. */
   readonly restored: ReadonlySet<string>;
+  /** Those that the records or the files change. */
+  readonly governed: readonly Governance[];
 }
 
 /**
@@ -35,31 +36,76 @@ export interface History {
  *
  * @throws HoldfastError `HF_BAD_REQUEST` if the keyspace is leaderless, or has other rows under the prefix
  */
-export async function readHistory(client: MigrationClient, keyspace: string): Promise<History> {
+export async function readHistory(
+  client: MigrationClient,
+  keyspace: string,
+  migrations: readonly Migration[],
+): Promise<History> {
   const knownRow = new Checkpoint<KnownKeyspaces>(client, keyspace, KNOWN_KEY);
   const readKnown = async (): Promise<KnownKeyspaces> =>
     (await knownRow.read().catch(orMissing(keyspace))) ?? {};
-  for (;;) {
+  const listRevisions = (rows: Rows): string => rows.map(([, at]) => at).join();
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const rows = await readRecords(client, keyspace);
+    const records = rows.map(([record]) => record).sort((a, b) => a.version - b.version);
+    const governed = await mapInChunks(listTargets(records, migrations), (name) =>
+      Governance.read(client, name),
+    );
     const known = await readKnown();
     const { revision } = knownRow;
     const keyspaces = await client.keyspaces.list();
-    const restored = findRestored(known, keyspaces);
-    if (restored.size > 0 || revision === 0) await readKnown();
-    // A keyspace that a run has created between these reads must not be taken for a restored one, or for one of other records.
-    if (knownRow.revision !== revision) continue;
-    const records = rows.map(([record]) => record).sort((a, b) => a.version - b.version);
     const revisions = new Map(rows.map(([{ version }, at]) => [version, at]));
+    const snapshot = { keyspace, records, revisions, keyspaces };
     const isNew = revision === 0 && records.length === 0;
-    return { keyspace, records, revisions, keyspaces, known, knownRow, isNew, restored };
+    const restored = new Set([
+      ...findRestored(known, keyspaces),
+      ...(await findUngoverned(client, governed, snapshot, isNew)),
+    ]);
+    // The work of a run between these reads must not be taken for a restore, or for that of other records.
+    if (restored.size > 0 && listRevisions(await readRecords(client, keyspace)) !== listRevisions(rows))
+      continue;
+    if (restored.size > 0 || revision === 0) await readKnown();
+    if (knownRow.revision === revision) return { ...snapshot, known, knownRow, isNew, restored, governed };
   }
+  throw new HoldfastError('HF_CONFLICT', { detail: 'the records of the migrations keep changing' });
+}
+
+/** The keyspaces for which these records are not the confirmed ones. */
+async function findUngoverned(
+  client: MigrationClient,
+  governed: readonly Governance[],
+  snapshot: Snapshot,
+  isNew: boolean,
+): Promise<readonly string[]> {
+  const verdicts = Map.groupBy(governed, (one) => one.judge(snapshot));
+  const [doubts, unconfirmed, unclaimed] = (['in_doubt', 'unconfirmed', 'unclaimed'] as const).map(
+    (verdict) => verdicts.get(verdict)?.map(({ name }) => name) ?? [],
+  );
+  const suspects = snapshot.keyspaces.filter(({ name }) => isNew && unclaimed.includes(name));
+  if (unconfirmed.length + suspects.length === 0 || !(await isUpgradedCluster(client)))
+    return [...doubts, ...unconfirmed];
+  // 0.1.0 has left no claims, so only its records show that it has migrated a keyspace. Any keyspace can have them.
+  const others = await mapInChunks(suspects.length === 0 ? [] : snapshot.keyspaces, async ({ name }) => {
+    try {
+      return listTargets((await readRecords(client, name)).map(([record]) => record));
+    } catch (error) {
+      if (error instanceof HoldfastError && !error.retryable) return [];
+      throw error;
+    }
+  });
+  const migrated = new Set(others.flat());
+  return [...doubts, ...suspects.map(({ name }) => name).filter((name) => migrated.has(name))];
+}
+
+async function mapInChunks<T, R>(items: readonly T[], map: (item: T) => Promise<R>): Promise<readonly R[]> {
+  const results: R[] = [];
+  for (let i = 0; i < items.length; i += READS_AT_ONCE)
+    results.push(...(await Promise.all(items.slice(i, i + READS_AT_ONCE).map(map))));
+  return results;
 }
 
 /** The records with their revisions. @throws HoldfastError as {@link readHistory} */
-export async function readRecords(
-  client: Pick<MigrationClient, 'execute'>,
-  keyspace: string,
-): Promise<readonly (readonly [MigrationRecord, number])[]> {
+export async function readRecords(client: Pick<MigrationClient, 'execute'>, keyspace: string): Promise<Rows> {
   const rows: (readonly [MigrationRecord, number])[] = [];
   const knownKey = utf8(KNOWN_KEY);
   await readInterval(
@@ -68,7 +114,7 @@ export async function readRecords(
     ({ key, value, revision }) => {
       const row = parseRow(value);
       const isKnownKey = equalBytes(key, knownKey);
-      if (isKnownKey ? row === undefined : !isRecord(row))
+      if (isKnownKey ? row === undefined : !isRecord(key, row))
         throw unsuitableError(keyspace, `has other rows under ${RECORD_PREFIX}`);
       if (!isKnownKey) rows.push([row as MigrationRecord, revision]);
     },
@@ -86,15 +132,17 @@ function parseRow(value: Uint8Array): object | undefined {
 }
 
 /** Whoever may write to the keyspace can store anything there. */
-function isRecord({
-  version,
-  file,
-  statements,
-}: Partial<Record<keyof MigrationRecord, unknown>> = {}): boolean {
+function isRecord(
+  key: Uint8Array,
+  { version, file, statements, applied_at: appliedAt }: Partial<Record<keyof MigrationRecord, unknown>> = {},
+): boolean {
   const isStatement = (one: Readonly<Record<string, unknown>> | null): boolean =>
-    typeof one?.['keyspace'] === 'string' && Array.isArray(one['sources'] ?? []);
+    typeof one?.['keyspace'] === 'string' &&
+    Array.isArray(one['sources'] ?? []) &&
+    (appliedAt === undefined || one['state'] === 'applied');
   return (
     typeof version === 'number' &&
+    decodeUtf8(key) === RECORD_PREFIX + version &&
     typeof file === 'string' &&
     Array.isArray(statements) &&
     statements.every(isStatement)

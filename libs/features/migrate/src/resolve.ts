@@ -1,7 +1,8 @@
 import type { MigrationState, Resolution } from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
 import { badRequest } from '@holdfast/wire';
-import { type Effects, isUnchangedSince, putJson } from './checkpoint.ts';
+import { type Effects, isUnchangedSince, joinEffects, putJson } from './checkpoint.ts';
+import { listChangedTargets } from './governance.ts';
 import { checkFiles, type MigrationRecord, toStatementRecord } from './history.ts';
 import type { MigrateOptions } from './migrate-options.ts';
 import type { MigrationClient } from './migration-client.ts';
@@ -31,28 +32,28 @@ export async function resolveMigrations(
   const { keyspace } = options;
   refuseUseOfRecords(migrations, keyspace);
   const now = new Date(options.wallMs()).toISOString();
-  const plan = (history: History): readonly MigrationRecord[] => {
+  const plan = (history: History): Effects => {
     const written = planResolution(listEntries(migrations, history), options, now);
     const result = new Map([...history.records, ...written].map((record) => [record.version, record]));
+    const records = [...result.values()].sort((a, b) => a.version - b.version);
     // The files of another application, given by mistake, would make its migrations run again or be skipped.
-    checkFiles(
-      migrations,
-      [...result.values()].sort((a, b) => a.version - b.version),
-      true,
-    );
-    return written;
+    checkFiles(migrations, records, true);
+    const marked = new Set([...history.restored, ...listChangedTargets(history.records, records)]);
+    const claims = history.governed
+      .filter(({ name }) => marked.has(name))
+      .map((governance) => governance.confirm({ ...history, records }, options.wallMs(), true));
+    return joinEffects([toEffects(written, history), ...claims]);
   };
-  const unlocked = await readHistory(client, keyspace);
+  const unlocked = await readHistory(client, keyspace, migrations);
   // A request that is refused must not create the keyspace of the records.
   plan(unlocked);
   await using lock = await tryLock(client, unlocked);
   if (lock === undefined) throw busyError();
-  const history = await readHistory(client, keyspace);
+  const history = await readHistory(client, keyspace, migrations);
   const used = [keyspace, ...listEntries(migrations, history).flatMap((entry) => [...entry.used])];
   const known = remember(history.known, used, history.keyspaces);
-  const effects = toEffects(plan(history), history);
-  if (!(await history.knownRow.write(known, effects))) throw overtakenError();
-  return listEntries(migrations, await readHistory(client, keyspace)).map(({ state }) => state);
+  if (!(await history.knownRow.write(known, plan(history)))) throw overtakenError();
+  return listEntries(migrations, await readHistory(client, keyspace, migrations)).map(({ state }) => state);
 }
 
 /** The records to write. */

@@ -34,7 +34,7 @@ export {
   TokenAuthenticator,
   type TokenSource,
 } from './authenticator.ts';
-export type { Span } from './grants/authorize.ts';
+export { grantedSpans, type Span } from './grants/authorize.ts';
 export { Caller } from './grants/caller.ts';
 export {
   type Claims,

@@ -43,6 +43,7 @@ const BOOKKEEPING: readonly string[] = [
   'job-open/',
   'keyspace-changes',
   'keyspace-ids',
+  'migrated-keyspace/',
   'restore-lease/',
   'retention-hold/',
   'schema-progress/',

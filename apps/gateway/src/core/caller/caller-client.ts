@@ -382,7 +382,7 @@ export class CallerClient {
 
   /** @param deadlineMs of each step of the run */
   openMigrations(deadlineMs: number): MigrationClient {
-    return bindMigrations(this.#services, this.#request, (operation) => this.execute(operation), deadlineMs);
+    return bindMigrations(this.#services, this.#request, (operation) => this.#permit(operation), deadlineMs);
   }
 
   /** See `DynamoDb.execute`. */

@@ -1,4 +1,6 @@
-import { bindSchemas, bindStatements, CallerKeyspaces, PER_OPERATION } from '@holdfast/access';
+import { bindSchemas, bindStatements, CallerKeyspaces, grantedSpans, PER_OPERATION } from '@holdfast/access';
+import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import { EMPTY_BYTES } from '@holdfast/io';
 import type { MigrationClient } from '@holdfast/migrate';
 import { countStatementReads, HoldfastError, OpKind } from '@holdfast/wire';
 import { CallerCoordination } from './caller-coordination.ts';
@@ -7,19 +9,40 @@ import type { CallerRequest, Services } from './services.ts';
 /**
  * The cluster for a run of migrations, whose work is checked and charged like separate requests of the caller.
  *
- * @param execute checks the rights for an operation
+ * @param permit checks the rights for an operation
  * @param deadlineMs of each read and each batch
  */
 export function bindMigrations(
   services: Services,
   request: CallerRequest,
-  execute: MigrationClient['execute'],
+  permit: (operation: Parameters<MigrationClient['execute']>[0]) => void,
   deadlineMs: number,
 ): MigrationClient {
   const { caller } = request;
   const keyspaces = new CallerKeyspaces(services, caller);
   const spend = (operations: number, reads = 0): void =>
     request.spendOperations(operations + reads / PER_OPERATION.read);
+  /** The library itself decides, by `findGrantedKeys`, which system records a run may write. No statement can name one. */
+  const permitRows: (operation: Parameters<typeof permit>[0]) => typeof operation = (operation) => {
+    if (isSystemRow(operation)) return operation;
+    if (operation.kind !== OpKind.transaction) {
+      permit(operation);
+      return operation;
+    }
+    const { checks, success } = operation.transaction;
+    const isOfCaller = (part: Parameters<typeof isSystemRow>[0]): boolean => !isSystemRow(part);
+    const rows = {
+      ...operation,
+      transaction: { checks: checks.filter(isOfCaller), success: success.filter(isOfCaller), failure: [] },
+    };
+    permit(rows);
+    const transaction = {
+      checks: [...rows.transaction.checks, ...checks.filter(isSystemRow)],
+      success: [...rows.transaction.success, ...success.filter(isSystemRow)],
+      failure: [],
+    };
+    return { ...rows, transaction };
+  };
   return {
     keyspaces: {
       list: (...args) => keyspaces.list(...args),
@@ -42,8 +65,13 @@ export function bindMigrations(
         return page;
       },
     },
+    findGrantedKeys(role, name) {
+      const all = { start: EMPTY_BYTES, end: EMPTY_BYTES };
+      const isWhole = role === 'read' ? caller.mayRead({ name }, all) : caller.mayWrite({ name }, all);
+      return isWhole ? undefined : grantedSpans(caller.principal, role, name);
+    },
     async execute(operation) {
-      const result = await execute({ ...operation, deadlineMs });
+      const result = await services.client.execute(permitRows({ ...operation, deadlineMs }));
       if (operation.kind !== OpKind.transaction) spend(1, result.reads);
       else spend(operation.transaction.success.length, countStatementReads(operation.transaction.checks));
       return result;
@@ -56,4 +84,8 @@ export function bindMigrations(
       return services.client.tryLock(name, { keyspace, deadlineMs });
     },
   };
+}
+
+function isSystemRow({ keyspace }: { readonly keyspace?: string | number | undefined }): boolean {
+  return keyspace === SYSTEM_KEYSPACE_ID;
 }

@@ -68,7 +68,7 @@ export const migrationSchema = z.object({
   state: z
     .enum(['pending', 'partial', 'applied', 'in_doubt'])
     .describe(
-      '`partial`: it is running, or it has failed or was interrupted. `in_doubt`: one of its keyspaces was restored or created again, and it must be marked before any migration can run.',
+      '`partial`: it is running, or it has failed or was interrupted. `in_doubt`: one of its keyspaces was restored, created again, or migrated with other records, and it must be marked before any migration can run.',
     ),
   on_request: z.boolean().optional().describe('Its file has the comment `-- holdfast:on-request`.'),
   todo: z.boolean().optional().describe('Its file has a comment `-- holdfast:todo`, and cannot be applied.'),

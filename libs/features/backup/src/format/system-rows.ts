@@ -5,6 +5,7 @@ import {
   decodeKeyspaceRecord,
   decodeSchemaRecord,
   DYNAMODB_CREDENTIAL_PREFIX,
+  GOVERNANCE_PREFIX,
   INDEX_COUNTER_KEY,
   type IndexRecord,
   JOBS_KEYSPACE,
@@ -39,6 +40,8 @@ export interface SystemRows {
   readonly dynamoDbCredentials: readonly SystemRow[];
   /** When keyspaces were deleted, so that their JWTs do not apply to later ones with the same names. */
   readonly keyspaceEnds: readonly SystemRow[];
+  /** Which history of migrations governs each keyspace. */
+  readonly governance: readonly SystemRow[];
   /** The webhooks with their wrapped secrets, followed by the record that makes gateways read them. Empty if there is no webhook. */
   readonly webhooks: readonly SystemRow[];
 }
@@ -73,6 +76,7 @@ export async function systemRowsAt(
   const apiKeys: SystemRow[] = [];
   const dynamoDbCredentials: SystemRow[] = [];
   const keyspaceEnds: SystemRow[] = [];
+  const governance: SystemRow[] = [];
   const statements: UnfinishedStatement[] = [];
   const checkpoints = new Map<string, { readonly next?: string | null } | undefined>();
   const use = (row: { readonly key: Uint8Array; readonly value: Uint8Array }): undefined => {
@@ -94,6 +98,8 @@ export async function systemRowsAt(
       apiKeys.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(DYNAMODB_CREDENTIAL_PREFIX)) {
       dynamoDbCredentials.push({ key: utf8(name), ...stored });
+    } else if (name.startsWith(GOVERNANCE_PREFIX)) {
+      governance.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(KEYSPACE_ENDS)) {
       if (decodeKeyspaceEnd(stored.value).endedMs > 0) keyspaceEnds.push({ key: utf8(name), ...stored });
     } else if (name.startsWith('job/')) {
@@ -120,6 +126,7 @@ export async function systemRowsAt(
     apiKeys,
     dynamoDbCredentials,
     keyspaceEnds,
+    governance,
     unfinishedStatements: statements.flatMap(({ id, query, from }) => {
       const next = checkpoints.get(id)?.next;
       return next === null ? [] : { id, query, from: next === undefined ? from : `base64url:${next}` };

@@ -1,6 +1,12 @@
+import {
+  decodeKeyspaceRecord,
+  encodeKeyspaceRecord,
+  governanceKey,
+  keyspaceRecordKey,
+} from '@holdfast/catalog';
 import type { MigrationEvent, Resolution } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
-import { Prng, sleep } from '@holdfast/io';
+import { keyspaceId, Prng, sleep, utf8 } from '@holdfast/io';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import {
   listMigrations,
@@ -114,13 +120,43 @@ describe('another keyspace of records', () => {
     await world.run(async () => {
       await world.migrate(FILES);
       await expect(world.migrate(FILES, { keyspace: 'typo' })).rejects.toThrow(
-        '1_create.sql:1: t exists already, but typo has no records',
+        'in doubt: 1_create.sql, 2_add.sql',
       );
       expect(await world.client.keyspaces.describe('typo')).toBeUndefined();
       await world.client.keyspaces.delete('migrations');
-      await expect(world.migrate(FILES)).rejects.toThrow('t exists already');
+      await expect(world.migrate(FILES)).rejects.toThrow('in doubt');
       await world.resolve(FILES, { applied: [1, 2] });
       expect([await world.migrate(FILES), await world.countByN()]).toEqual([0, [{ n: 1, c: 1 }]]);
+    });
+  });
+
+  it('does not create a keyspace that exists without any history', async () => {
+    const world = new World();
+    await world.run(async () => {
+      await world.client.keyspaces.create('t');
+      await expect(world.migrate(FILES)).rejects.toThrow('t exists already, but migrations has no records');
+    });
+  });
+
+  it('governs a keyspace alone, after its migrations were marked', async () => {
+    const world = new World();
+    const files = { ...INCREMENT, '2.sql': INCREMENT['1_add.sql'] };
+    await world.run(async () => {
+      await world.fill();
+      await world.migrate(INCREMENT, { keyspace: 'shop' });
+      await expect(world.migrate(INCREMENT)).rejects.toThrow('in doubt: 1_add.sql');
+      await world.resolve(INCREMENT, { applied: [1] });
+      await expect(world.migrate(files, { keyspace: 'shop' })).rejects.toThrow('in doubt');
+      expect([await world.migrate(files), await world.countByN()]).toEqual([1, [{ n: 2, c: ROWS }]]);
+    });
+  });
+
+  it('is stopped if it begins at the same time', async () => {
+    const world = new World();
+    await world.run(async () => {
+      await world.fill();
+      await Promise.allSettled(['a', 'b'].map((keyspace) => world.migrate(INCREMENT, { keyspace })));
+      expect(await world.countByN()).toEqual([{ n: 1, c: ROWS }]);
     });
   });
 
@@ -162,6 +198,64 @@ describe('another keyspace of records', () => {
       await expect(world.resolve(others, { applied: [1], pending: [2] })).rejects.toThrow('has changed');
       expect(await world.states(FILES)).toEqual(['in_doubt', 'in_doubt']);
     });
+  });
+});
+
+describe('a cluster of 0.1.0', () => {
+  const SYSTEM = keyspaceId(0);
+  const CLAIMS = { keyspace: SYSTEM, key: utf8(governanceKey('t')) };
+  const next = { ...INCREMENT, '2.sql': INCREMENT['1_add.sql'] };
+
+  /** That release marks no keyspace, and leaves the claims as they are. */
+  async function migrateAsOld(world: World, files: Files): Promise<void> {
+    const { client } = world;
+    const claims = await client.execute({ kind: OpKind.get, ...CLAIMS });
+    const value = Uint8Array.from(claims.value);
+    await world.migrate(files, { keyspace: 'shop' });
+    await client.execute(
+      claims.found ? { kind: OpKind.put, ...CLAIMS, value } : { kind: OpKind.delete, ...CLAIMS },
+    );
+    const place = { keyspace: SYSTEM, key: keyspaceRecordKey('t') };
+    const record = decodeKeyspaceRecord((await client.execute({ kind: OpKind.get, ...place })).value)!;
+    const old = encodeKeyspaceRecord({ ...record, tracksMigrations: undefined });
+    await client.execute({ kind: OpKind.put, ...place, value: old });
+  }
+
+  it('keeps its history, which both releases can advance', async () => {
+    const world = new World();
+    await world.run(async () => {
+      await world.fill();
+      await migrateAsOld(world, INCREMENT);
+      await expect(world.migrate(INCREMENT)).rejects.toThrow('in doubt');
+      expect(await world.migrate(INCREMENT, { keyspace: 'shop' })).toBe(0);
+      await migrateAsOld(world, next);
+      expect(await world.migrate(next, { keyspace: 'shop' })).toBe(0);
+      await world.client.keyspaces.delete('shop');
+      await expect(world.migrate(next, { keyspace: 'shop' })).rejects.toThrow('in doubt');
+      expect(await world.countByN()).toEqual([{ n: 2, c: ROWS }]);
+    });
+  });
+
+  it('accepts no unconfirmed progress a week after its history was confirmed', async () => {
+    const world = new World();
+    await world.run(async () => {
+      await world.fill();
+      await world.migrate(INCREMENT, { keyspace: 'shop', wallMs: () => 0 });
+      await migrateAsOld(world, next);
+      await expect(world.migrate(next, { keyspace: 'shop' })).rejects.toThrow('in doubt');
+    });
+  });
+});
+
+it('stops if its checkpoint is edited during the run', async () => {
+  const world = new World();
+  await world.run(async () => {
+    await world.fill();
+    const skip = [{ op: 'replace', path: '/statements/0/progress/next', value: null }] as const;
+    const pace = async (): Promise<void> =>
+      void (await world.client.keyspace('migrations').patch('migration/1', skip));
+    await expect(world.migrate(INCREMENT, { pace })).rejects.toMatchObject({ code: 'HF_LOCK_NOT_HELD' });
+    expect(await world.states(INCREMENT)).toEqual(['in_doubt']);
   });
 });
 
@@ -447,7 +541,7 @@ it(
         await world.fill();
         await client.keyspace('t').set('k1400', {});
         await expect(world.migrate(INCREMENT)).rejects.toThrow('the row k1400');
-        await world.migrate({ '1.sql': 'DROP KEYSPACE t' }, { keyspace: 'other' });
+        await client.keyspaces.delete('t');
         await world.fill();
         await expect(world.migrate(INCREMENT)).rejects.toThrow(
           'of t, these migrations are in doubt: 1_add.sql',
@@ -467,7 +561,7 @@ it('names only the row that violates a schema or a unique index', async () => {
   await world.run(async () => {
     await world.fill();
     const rules = `CREATE UNIQUE INDEX u ON t (u); ALTER KEYSPACE t SET SCHEMA '{"properties": {"z": {"minimum": 1}}}' NOT VALID`;
-    await world.migrate({ '1.sql': rules }, { keyspace: 'other' });
+    await world.migrate({ '0.sql': rules });
     await client.query("UPDATE t SET u = 703 WHERE _key = 'k1000'");
     // The rows are in two ranges.
     for (const [change, key] of [
@@ -481,7 +575,7 @@ it('names only the row that violates a schema or a unique index', async () => {
         failed: 1,
         failures: [{ key, detail: expect.not.stringContaining('step') as string }],
       });
-      await expect(world.migrate({ '1.sql': text })).rejects.toThrow(
+      await expect(world.migrate({ '0.sql': rules, '1.sql': text })).rejects.toThrow(
         new RegExp(`1.sql:1: the row ${key}: (the value|index u)`),
       );
     }

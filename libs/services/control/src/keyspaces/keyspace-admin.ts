@@ -162,7 +162,14 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     if (existing !== undefined) return existing.record.state === 'active';
     await checkNotRestoring(this.#transport, options);
     const id = (await this.#records.count(KEYSPACE_COUNTER_KEY, options)) + 1;
-    const record: KeyspaceRecord = { id, name, state: 'active', ...checkedSettings({}), replication: 'raft' };
+    const record: KeyspaceRecord = {
+      id,
+      name,
+      state: 'active',
+      ...checkedSettings({}),
+      replication: 'raft',
+      tracksMigrations: true,
+    };
     if ((await this.#write(name, 0, [putStep(record)], options, owner)) !== undefined) return true;
     return this.isActive(name, options);
   }
@@ -272,6 +279,7 @@ export class KeyspaceAdmin implements DirectKeyspaces {
       ...wanted,
       replication,
       ...marks,
+      tracksMigrations: true,
       ...(table && { table }),
     };
     const revision = await this.#insert(record, options);
@@ -639,7 +647,8 @@ function sameOrThrow(stored: Stored, wanted: Chosen): KeyspaceInfo {
   throw new HoldfastError('HF_KEYSPACE_EXISTS');
 }
 
-function toKeyspaceInfo({ record, revision }: Stored): KeyspaceInfo {
+function toKeyspaceInfo({ record: stored, revision }: Stored): KeyspaceInfo {
+  const { tracksMigrations: _, ...record } = stored;
   const { replication } = record;
   if (replication === 'raft') return { ...record, revision };
   const replicas = replication.replicas.filter(({ role }) => role !== 'standby');

@@ -12,7 +12,7 @@ import sys
 from collections.abc import Callable, Iterator
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal
-from enum import Enum
+from enum import Enum, IntEnum, IntFlag
 from pathlib import Path
 from typing import Annotated, Any, Literal, NamedTuple, Self
 
@@ -193,6 +193,11 @@ def test_requires_all_elements_of_a_named_tuple(db: Client, name: str) -> None:
         (NamedTuple("At", [("lat", int), ("lon", int)]), NamedTuple("At", [("lon", int), ("lat", int)])),
         (Address, NextAddress | Address),
         (dict[str, int], dict[int, int]),
+        (Enum("State", "open closed"), Enum("State", "open paid closed")),
+        (IntEnum("State", "open closed"), IntEnum("State", "closed open")),
+        (IntFlag("Right", "read write"), IntFlag("Right", "list read write")),
+        (list[Enum("State", "open closed")], list[Enum("State", "closed open")]),  # type: ignore[misc]
+        (dict[Enum("State", "open closed"), int], dict[Enum("State", "closed open"), int]),  # type: ignore[misc]
         (str, timedelta),
         (str, Base64Str),
         (Base64Str, str),
@@ -204,6 +209,12 @@ def test_requires_all_elements_of_a_named_tuple(db: Client, name: str) -> None:
 def test_has_a_gap_for_values_that_are_read_differently(db: Client, name: str, old: Any, new: Any) -> None:
     before, after = (create_model("User", a=(kind, ...)) for kind in (old, new))
     assert f"todo Convert the values of {name}.a " in generate_change(db, name, before, after)
+
+
+def test_has_no_gap_for_an_enum_that_keeps_its_numbers(db: Client, name: str) -> None:
+    kinds: list[Any] = [Enum("State", "a b"), Enum("State", "a b c")]
+    before, after = (create_model("User", a=(kind, ...)) for kind in kinds)
+    assert "todo" not in generate_change(db, name, before, after)
 
 
 class Home(Address):
@@ -228,7 +239,7 @@ def test_has_a_gap_if_the_running_version_forbids_a_new_field(db: Client, name: 
         address: NextStrict
         fee: int = 1
 
-    lines = generate_change(db, name, Old, New).splitlines()
+    _base, *lines = generate_change(db, name, Old, New).splitlines()
     assert lines[0].startswith(
         f"-- holdfast:todo A strict model cannot read rows with {name}.address.country, w"
     )
@@ -264,7 +275,7 @@ def test_accepts_the_overlapping_alternatives_between_which_a_function_chooses(d
 def test_asks_before_it_stores_a_none_that_a_new_validator_would_replace(db: Client, name: str) -> None:
     old = create_model("User", nick=(str | None, None))
     new = create_model("User", nick=(Annotated[str | None, BeforeValidator(str)], None))
-    lines = generate_change(db, name, old, new).splitlines()[2:]
+    lines = generate_change(db, name, old, new).splitlines()[3:]
     assert {line.split()[1] for line in lines} == {"holdfast:todo"}
 
 
@@ -281,7 +292,7 @@ class Aliased(Address):
 @pytest.mark.parametrize("kind", [Checked, Aliased, Annotated[NextAddress, BeforeValidator(lambda own: own)]])
 def test_asks_before_it_stores_a_default_that_code_could_replace(db: Client, name: str, kind: Any) -> None:
     old, new = (create_model("User", address=(address, ...)) for address in (Address, kind))
-    [line] = generate_change(db, name, old, new).splitlines()[2:]
+    [line] = generate_change(db, name, old, new).splitlines()[3:]
     assert line.startswith("-- holdfast:todo ")
     assert "SET address.country = 'CH'" in line
 
@@ -292,7 +303,7 @@ def test_an_unknown_default_is_a_gap_and_a_serializer_decides_the_type(db: Clien
         paid: Annotated[AwareDatetime, PlainSerializer(lambda at: int(at.timestamp()))] = NEW_YEAR
         fee: Annotated[Decimal, PlainSerializer(str, return_type=str)] | None = None
 
-    lines = generate_change(db, name, Order, Paid).splitlines()[2:]
+    lines = generate_change(db, name, Order, Paid).splitlines()[3:]
     assert [line.split(":")[1] for line in lines] == [
         f"todo Give {name}.{field} a value" for field in ("token", "paid")
     ]

@@ -131,9 +131,16 @@ it('removes a field with a token for a prefix, which cannot list feeds', async (
   const own = mkdtempSync(join(folder, 'own-'));
   writeFileSync(join(own, '1.sql'), 'UPDATE users REMOVE own WHERE own IS NOT MISSING');
   writeFileSync(join(own, 'records-keyspace.txt'), 'own_records\n');
+  // Another history governs the keyspace, and continues to.
+  expect((await holdfast(['migrate', own], key)).err).toContain('in doubt');
+  await holdfast(['migrate', 'resolve', '--pending', '1', own], key);
   expect(await holdfast(['migrate', own], key)).toMatchObject({
     code: 0,
     out: '1.sql applied, 1 row changed\n',
+  });
+  expect(await holdfast(['migrate', '--dry-run', directory])).toMatchObject({
+    code: 0,
+    out: expect.not.stringContaining('in doubt') as string,
   });
 });
 

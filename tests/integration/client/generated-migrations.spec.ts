@@ -202,7 +202,9 @@ async function evolve(seed: number): Promise<void> {
     if (rename.length === 0) {
       await whileWriting(current, start());
       // No writer touches the first row, so the running version must read it as before.
-      expect((await open(current).get('row-0'))?.value).toEqual(toModel(current).parse(rows[0].value));
+      expect(structuredClone((await open(current).get('row-0'))?.value)).toEqual(
+        toModel(current).parse(rows[0].value),
+      );
       for (let i = 0; i < 2 * ROWS; i++) await write(choose([current, next]));
       await whileWriting(next, finish());
     } else {
@@ -464,7 +466,7 @@ it('names the keyspace of a model that has no JSON Schema', async () => {
   await expect(app.generate({ model: Unset })).rejects.toThrow(`${app.name}: its model has no JSON Schema`);
 });
 
-it('keeps a new field if the old version updates a row, or its model keeps unknown fields', async () => {
+it('keeps a new field if the old version updates a row, or writes it back', async () => {
   const app = createApplication();
   const Old = z.object({ title: z.string() });
   await app.generate({ model: Old });
@@ -473,8 +475,8 @@ it('keeps a new field if the old version updates a row, or its model keeps unkno
   await app.migrate();
   for (const key of ['1', '2']) await app.rows.set(key, { title: 'a', priority: 1 });
   await db.keyspace(app.name, model(Old)).update('1', { title: 'b' });
-  const loose = db.keyspace(app.name, model(Old.loose()));
-  await loose.set('2', { ...(await loose.get('2'))?.value, title: 'b' });
+  const old = db.keyspace(app.name, model(Old));
+  await old.set('2', { ...(await old.get('2'))?.value, title: 'b' });
   await app.migrate(true);
   expect(await app.read()).toEqual([1, 2].map(() => ({ title: 'b', priority: 1 })));
 });
@@ -484,3 +486,50 @@ it(
   () => fc.assert(fc.asyncProperty(fc.noShrink(fc.nat()), evolve), { numRuns: scaled(12) }),
   TIMEOUT_MS,
 );
+
+describe('a generated file', () => {
+  const Base = z.object({ a: z.int() });
+
+  async function start(name: string) {
+    const files: Record<string, string> = { 'records-keyspace.txt': `${name}_records` };
+    const generate = async (own: z.ZodObject) =>
+      Object.fromEntries(
+        (await compareDeclaration(db, { [name]: { model: own } }, files)).files.map((file) => [
+          file.name,
+          file.text,
+        ]),
+      );
+    await migrate(db, Object.assign(files, await generate(Base)));
+    return { files, generate };
+  }
+
+  it('is refused after the file of another branch, until it is generated again', async () => {
+    const { files, generate } = await start('branches');
+    const [ours, theirs] = [{ b: z.int().optional() }, { c: z.int().optional() }];
+    const [first, second] = [await generate(Base.extend(ours)), await generate(Base.extend(theirs))];
+    const renumbered = JSON.parse(JSON.stringify(second).replaceAll('0002_', '0003_')) as typeof second;
+    await expect(migrate(db, { ...files, ...first, ...renumbered })).rejects.toThrow(
+      /0003_change_branches.sql was generated for another schema of branches .* "holdfast migrate new"/,
+    );
+    expect(await migrate(db, Object.assign(files, first))).toBe(1);
+    await migrate(db, { ...files, ...(await generate(Base.extend({ ...ours, ...theirs }))) });
+    await db.keyspace('branches').set('k', { a: 1, b: 2, c: 3 });
+  });
+
+  it('does not replace a schema that was changed by hand', async () => {
+    const { files, generate } = await start('by_hand');
+    const next = await generate(Base.extend({ b: z.int().optional() }));
+    await db.schemas.set('by_hand', { required: ['c'] });
+    await expect(migrate(db, { ...files, ...next })).rejects.toThrow('than the cluster has');
+  });
+
+  it('has a gap if the numbers of an enum get other names', async () => {
+    const { files, generate } = await start('numbered');
+    await migrate(
+      db,
+      Object.assign(files, await generate(Base.extend({ state: z.enum({ open: 1, paid: 2 }).optional() }))),
+    );
+    const swapped = await generate(Base.extend({ state: z.enum({ paid: 1, open: 2 }).optional() }));
+    expect(swapped['0003_change_numbered.sql']).toContain('todo Convert the values of numbered.state');
+  });
+});

@@ -1,4 +1,5 @@
 /** An old version of an application reads and writes the rows of a new one. */
+import { inspect } from 'node:util';
 import { type Client, model } from '@holdfast/client';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
@@ -105,12 +106,14 @@ it.for<[string, (read: Order) => Order]>([
   expect(await readStored('rebuilt')).not.toHaveProperty('cents');
 });
 
-it('shows them neither in JSON nor in another keyspace', async () => {
+it('shows them neither in JSON, nor in a log, nor in another keyspace', async () => {
   const read = await storeAndRead('hidden');
   await db.keyspaces.create('published');
   await db.keyspace('published', model(Order)).set('hidden', read);
   const copy = await db.keyspace('published').get('hidden');
-  expect(JSON.stringify([read, copy?.value])).not.toMatch(/cents|floor|tax|last4/);
+  expect(JSON.stringify(read) + inspect([read, copy?.value], { depth: 9 })).not.toMatch(
+    /cents|floor|tax|last4/,
+  );
 });
 
 it('drops a member that the code of the model converts', async () => {

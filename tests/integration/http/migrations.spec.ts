@@ -111,8 +111,9 @@ it('counts the run of a token for a prefix only for that prefix', async () => {
 });
 
 type Row = { applied_at?: string; statements: object[] };
-const withProgress = ({ applied_at: _, ...row }: Row, progress: object): Row => ({
+const withProgress = (row: Row, progress: object): Row => ({
   ...row,
+  applied_at: undefined,
   statements: [
     { ...row.statements[0], state: 'begun', progress: { changed: 0, scanned: 0, total: 0, ...progress } },
   ],

@@ -52,6 +52,7 @@ const SHOP_MIGRATIONS = {
   '1_create.sql': "CREATE KEYSPACE shop; INSERT INTO shop (_key, amount) VALUES ('tea', 45);",
   '2_cents.sql': 'UPDATE shop SET amount = amount * 100 WHERE TRUE; CREATE INDEX by_amount ON shop (amount);',
 };
+const PRICE_MIGRATION = { '1.sql': 'UPDATE prices SET amount = amount * 100 WHERE TRUE' };
 /** Each way in which a statement is applied once. Every one adds to `n` of the row `a`. */
 const STATEMENTS = {
   'by-key': ['/v1/query', { query: "UPDATE stock SET n = n + 1 WHERE _key = 'a'" }],
@@ -359,6 +360,11 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   'migrations that create keyspaces': feature({
     write: (context) => migrate(context, SHOP_MIGRATIONS),
     async check(context) {
+      const stray = [
+        { name: 'records-keyspace.txt', text: 'stray' },
+        { name: '2_cents.sql', text: SHOP_MIGRATIONS['2_cents.sql'] },
+      ];
+      await expect(context.db.migrations.apply(stray)).rejects.toThrow('in doubt');
       await migrate(context, {
         ...SHOP_MIGRATIONS,
         '3_tax.sql': 'UPDATE shop SET amount = amount + 1 WHERE TRUE',
@@ -366,6 +372,21 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
       expect(await context.db.query('SELECT amount FROM shop WHERE amount > 0').all()).toEqual([
         { amount: 4501 },
       ]);
+    },
+  }),
+  'the history that governs a keyspace': feature({
+    async write(context) {
+      await context.db.keyspaces.create('prices');
+      await context.db.keyspace('prices').set('tea', { amount: 45 });
+      await migrate(context, { 'records-keyspace.txt': 'price-migrations', ...PRICE_MIGRATION });
+    },
+    async check(context) {
+      const withRecords = (name: string) => [
+        { name: 'records-keyspace.txt', text: name },
+        { name: '1.sql', text: PRICE_MIGRATION['1.sql'] },
+      ];
+      await expect(context.db.migrations.apply(withRecords('other'))).rejects.toThrow('in doubt');
+      expect(await context.db.migrations.apply(withRecords('price-migrations'))).toBe(0);
     },
   }),
   'idempotency keys of statements': feature({

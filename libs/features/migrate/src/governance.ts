@@ -111,20 +111,23 @@ export class Governance {
   /**
    * The part of a transaction that confirms the records of a snapshot, for the keys of the caller.
    *
-   * @param takesOver other histories no longer govern those keys
+   * @param isMarked an operator has decided about the records
    * @throws HoldfastError `HF_FORBIDDEN` unless the caller may write some of them
    */
-  confirm(snapshot: Snapshot, nowMs: number, takesOver = false): Effects {
+  confirm(snapshot: Snapshot, nowMs: number, isMarked = false): Effects {
     if (this.#client.findGrantedKeys?.('write', this.name)?.length === 0)
       throw new HoldfastError('HF_FORBIDDEN', { detail: `the token has no grant to write ${this.name}` });
     const { own } = this.#describe(snapshot);
     const isOwn = ({ history }: Claim): boolean => history === own.history;
+    // Migrations that have not run here, but are marked as applied, are those of the other histories.
+    const takesOver =
+      isMarked &&
+      own.statements > 0 &&
+      !this.#claims.some((claim) => isOwn(claim) && claim.digest !== undefined);
     const kept = this.#claims
-      .filter((claim) => (isOwn(claim) ? !covers(own.scope, claim.scope) : claim.id === own.id))
+      .filter((claim) => !isOwn(claim) || !covers(own.scope, claim.scope))
       .map((claim) =>
-        takesOver && !isOwn(claim) && overlaps(claim.scope, own.scope)
-          ? { ...claim, digest: undefined }
-          : claim,
+        takesOver && overlaps(claim.scope, own.scope) ? { ...claim, digest: undefined } : claim,
       );
     const sinceMs = this.#claims.find(isOwn)?.since_ms ?? nowMs;
     const place = { keyspace: SYSTEM_KEYSPACE, key: utf8(governanceKey(this.name)) };

@@ -1,5 +1,6 @@
 import type { MigrationState } from '@holdfast/client';
 import { HoldfastError, OpKind } from '@holdfast/wire';
+import { refuseChangedSchemas } from './base-schemas.ts';
 import { refuseStaleFeeds } from './feed-fields.ts';
 import type { MigrateOptions } from './migrate-options.ts';
 import type { MigrationClient } from './migration-client.ts';
@@ -30,7 +31,7 @@ export async function listMigrations(
  * it reports the progress in the records, and takes over if that run ends with work left.
  *
  * @returns the number of migrations that were completed during this call
- * @throws HoldfastError as {@link planRun} and {@link refuseStaleFeeds}, or with the file and the line of the statement that has
+ * @throws HoldfastError as {@link planRun}, {@link refuseStaleFeeds} and {@link refuseChangedSchemas}, or with the file and the line of the statement that has
  * failed. The statements before it stay applied.
  */
 export async function migrate(
@@ -57,6 +58,7 @@ export async function migrate(
     follower.report(migrations, history);
     if (lock === undefined || due.length === 0) continue;
     await refuseStaleFeeds(client, due);
+    await refuseChangedSchemas(client, migrations, due, history.records);
     await new MigrationRun(client, migrations, history, lock, options).apply(due);
     return follower.applied + due.length;
   }

@@ -30,6 +30,8 @@ export interface Migration {
   readonly steps: readonly Step[];
   /** It is applied only if the caller asks for that. */
   readonly isOnRequest: boolean;
+  /** The comments that name the schemas for which it was generated. */
+  readonly bases: readonly { readonly keyspace: string; readonly text: string }[];
   /** The first comment that marks a gap. Such a file is not parsed, and cannot be applied. */
   readonly todo?: Pick<Part, 'line' | 'text'> | undefined;
 }
@@ -105,16 +107,18 @@ function* parseFile(
   read: (path: string) => string,
 ): Generator<undefined, Omit<Migration, 'version' | 'file'>, undefined> {
   const statements: Part[] = [];
+  const bases: Migration['bases'][number][] = [];
   let todo: Part | undefined;
   let isOnRequest = false;
   for (const part of splitMigration(file, read(file))) {
     if (part?.kind === 'todo') todo ??= part;
+    if (part?.kind === 'base') bases.push({ keyspace: part.text.split(' ')[1], text: part.text });
     isOnRequest ||= part?.kind === 'on-request';
     if (part?.kind === 'statement' && statements.push(part) > STATEMENTS_MAX)
       throw badRequest(`${file}:${part.line}: a migration has at most ${STATEMENTS_MAX} statements`);
     yield;
   }
-  if (todo !== undefined) return { steps: [], isOnRequest, todo };
+  if (todo !== undefined) return { steps: [], isOnRequest, bases, todo };
   // An empty file would be recorded, and could then not get its statements any more.
   if (statements.length === 0) throw badRequest(`${file} has no statement: add one, or delete the file`);
   const steps: Step[] = [];
@@ -122,7 +126,7 @@ function* parseFile(
     steps.push(parseStep(file, statement, read));
     yield;
   }
-  return { steps, isOnRequest };
+  return { steps, isOnRequest, bases };
 }
 
 function parseStep(file: string, { text, line }: Part, read: (path: string) => string): Step {

@@ -4,7 +4,7 @@ import { badRequest, type HoldfastError } from '@holdfast/wire';
 
 /** A statement without its semicolon, or a directive with its whole comment. `line` counts from 1. */
 export interface Part {
-  readonly kind: 'statement' | 'on-request' | 'todo';
+  readonly kind: 'statement' | 'on-request' | 'todo' | 'base';
   readonly text: string;
   readonly line: number;
 }
@@ -12,6 +12,7 @@ export interface Part {
 /** A comment, a string, a quoted name, or other characters of a statement. One that has no end is left to the parser. */
 const PIECE = /--([^\r\n]*)|\/\*([\s\S]*?)\*\/|\/\*[\s\S]*|'[^']*'?|"[^"]*"?|[^\s;'"/-]+|\S/g;
 const DIRECTIVE = /^holdfast:(?:(on-request)$|(todo)\b)/i;
+const BASE = /^based-on: \S+ (?:none|[0-9a-f]{12})$/;
 const DBMATE_MARKER = /^migrate:(up|down)(?:\s+transaction:false)?$/;
 const NEXT_UP_SECTION = /^[ \t]*--[ \t]*migrate:up\b/gm;
 /**
@@ -85,7 +86,8 @@ export function* splitMigration(file: string, source: string): Generator<Part | 
   yield close();
 }
 
-function classify(comment: string, refuse: (reason: string) => Error): 'on-request' | 'todo' | undefined {
+function classify(comment: string, refuse: (reason: string) => Error): Part['kind'] | undefined {
+  if (BASE.test(comment)) return 'base';
   const directive = DIRECTIVE.exec(comment);
   if (directive !== null) return directive.at(1) === undefined ? 'todo' : 'on-request';
   if (/^holdfast:/i.test(comment))

@@ -1,5 +1,6 @@
 import { type ApplyMigrationsOptions, type MigrationState, RECORDS_FILE } from '@holdfast/client';
 import { badRequest, HoldfastError } from '@holdfast/wire';
+import { checkBases } from './base-schemas.ts';
 import { checkFiles, listUsedKeyspaces, type MigrationRecord } from './history.ts';
 import type { Migration } from './migration-files.ts';
 import { formatList } from './name-list.ts';
@@ -64,7 +65,7 @@ export function toState(
  * The state of each file, and of each record without a file. A file that is in doubt can have been corrected already, so the files
  * are compared with the records only if none is.
  *
- * @throws HoldfastError as {@link checkFiles} and {@link refuseUseOfRecords}
+ * @throws HoldfastError as {@link checkFiles}, {@link checkBases} and {@link refuseUseOfRecords}
  */
 export function listStates(
   migrations: readonly Migration[],
@@ -73,7 +74,9 @@ export function listStates(
 ): readonly MigrationState[] {
   refuseUseOfRecords(migrations, history.keyspace);
   const states = listEntries(migrations, history).map(({ state }) => state);
-  if (!states.some(({ state }) => state === 'in_doubt')) checkFiles(migrations, history.records, acceptEdit);
+  if (states.some(({ state }) => state === 'in_doubt')) return states;
+  checkFiles(migrations, history.records, acceptEdit);
+  checkBases(migrations, history.records);
   return states;
 }
 

@@ -9,3 +9,6 @@ export const READ_RULE_PREFIX = 'holdfast:reads ';
 
 /** Begins the `$comment` of an object whose model refuses to read an unknown field. `additionalProperties` only describes what it writes. */
 export const READS_STRICTLY = `${READ_RULE_PREFIX}strictly`;
+
+/** Begins the `$comment` of an enum whose members are stored as numbers. Each follows as `name=number`, after a space. */
+export const ENUM_MEMBERS_PREFIX = `${READ_RULE_PREFIX}members`;

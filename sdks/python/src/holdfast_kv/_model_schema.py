@@ -3,7 +3,7 @@
 import sys
 from collections.abc import Mapping
 from decimal import Decimal
-from enum import Flag
+from enum import Enum, Flag
 from typing import Any
 
 from ._codecs import snapshot
@@ -115,7 +115,13 @@ def to_json_schema(model: Any) -> Any:
         return result if "discriminator" in result else {"anyOf": result["oneOf"]}
 
     def enum_schema(self: Any, schema: Any) -> Any:
-        return {"type": "integer"} if issubclass(schema["cls"], Flag) else base.enum_schema(self, schema)
+        kind = schema["cls"]
+        return ({"type": "integer"} if issubclass(kind, Flag) else base.enum_schema(self, schema)) | (
+            _name_numbers(kind)
+        )
+
+    def literal_schema(self: Any, schema: Any) -> Any:
+        return base.literal_schema(self, schema) | _name_numbers(schema["expected"])
 
     def dict_schema(self: Any, schema: Any) -> Any:
         result = base.dict_schema(self, schema)
@@ -130,7 +136,7 @@ def to_json_schema(model: Any) -> Any:
         # Older versions of pydantic describe a named tuple as a call.
         return _name_elements(base.p_arguments_schema(self, arguments, rest), arguments)
 
-    kinds = (decimal_schema, default_schema, model_schema, tagged_union_schema, enum_schema)
+    kinds = (decimal_schema, default_schema, model_schema, tagged_union_schema, enum_schema, literal_schema)
     methods = (*kinds, dict_schema, named_tuple_schema, p_arguments_schema, generate_inner, field_is_required)
     # The mode overrides the one that a model chooses for its API.
     members = {"mode": "validation"} | {method.__name__: method for method in methods}
@@ -146,6 +152,17 @@ def to_json_schema(model: Any) -> Any:
     if derives_values:
         result["$comment"] = f"{result.get('$comment', '')} {_DERIVES_VALUES}".lstrip()
     return result
+
+
+def _name_numbers(values: Any) -> dict[str, str]:
+    """Only its name gives a meaning to the number of a member, which `auto()` changes without a word."""
+    members = [one for one in values if isinstance(one, Enum) and _is_number(one.value)]
+    pairs = "".join(f" {member.name}={member.value}" for member in members)
+    return {"$comment": f"{_READ_RULE_PREFIX}members{pairs}"} if members else {}
+
+
+def _is_number(value: Any) -> bool:
+    return isinstance(value, int | float) and not isinstance(value, bool)
 
 
 def _name_elements(described: Any, elements: Any) -> Any:

@@ -57,8 +57,8 @@ function MigrationState({ state, progress, restored = [] }: Migration) {
   if (state === 'in_doubt') {
     return (
       <>
-        <Icon name="critical" /> in doubt after a restore or a new creation of {restored.join(', ')}. Mark it
-        with <code>holdfast migrate resolve</code>.
+        <Icon name="critical" /> in doubt for the data of {restored.join(', ')}. Mark it with{' '}
+        <code>holdfast migrate resolve</code>.
       </>
     );
   }

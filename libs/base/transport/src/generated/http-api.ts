@@ -531,7 +531,7 @@ export type Migration = {
     /** The number with which the name of its file begins. */
     readonly version: number;
     readonly file: string;
-    /** `partial`: it is running, or it has failed or was interrupted. `in_doubt`: one of its keyspaces was restored or created again, and it must be marked before any migration can run. */
+    /** `partial`: it is running, or it has failed or was interrupted. `in_doubt`: one of its keyspaces was restored, created again, or migrated with other records, and it must be marked before any migration can run. */
     readonly state: 'pending' | 'partial' | 'applied' | 'in_doubt';
     /** Its file has the comment `-- holdfast:on-request`. */
     readonly on_request?: boolean | undefined;

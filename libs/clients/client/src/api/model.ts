@@ -86,19 +86,17 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
     throw badRequest('model takes a schema of zod, or another Standard Schema');
   const plain = json(options);
 
-  /** The stored form of a value, or of its part at `path`, with the unknown members that it carries. */
-  function toDocument(
-    part: ModelSchema,
-    value: unknown,
-    path: string,
-    { keyspace, layout }: Target,
-  ): unknown {
+  /** Encodes a value, or its part at `path`, with the unknown members that it carries. */
+  function encode(part: ModelSchema, value: unknown, path: string, { keyspace, layout }: Target): Uint8Array {
     const bytes = plain.encode(value);
-    const difference = findDifference(value, parse(part, plain.decode(bytes), path), path);
-    if (difference !== undefined)
-      throw badRequest(`the model would read ${difference} back as another value`);
     const document = plain.decode(bytes);
     const additions = listAdditions(value, document, path, keyspace, layout);
+    // The code of a model can change its input.
+    const input = additions.length === 0 ? document : plain.decode(bytes);
+    const difference = findDifference(value, parse(part, input, path), path);
+    if (difference !== undefined)
+      throw badRequest(`the model would read ${difference} back as another value`);
+    if (additions.length === 0) return bytes;
     const tryAdding = (some: readonly Addition[]): boolean => {
       for (const { target, name, value: member } of some)
         Object.defineProperty(target, name, { value: member, enumerable: true, configurable: true });
@@ -107,14 +105,13 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
       for (const { target, name } of some) Reflect.deleteProperty(target, name);
       return false;
     };
-    if (additions.length === 0) return value;
-    if (tryAdding(additions)) return document;
+    if (tryAdding(additions)) return plain.encode(document);
     // A member that changes what the model reads is not unknown to it, as when its code converts the old name of a field.
     const pointers = new Set(additions.map(({ pointer }) => pointer));
     if (pointers.size > TRIED_MEMBERS_MAX)
       throw badRequest('the model would read the value differently with its other stored members: use patch');
     for (const pointer of pointers) tryAdding(additions.filter((one) => one.pointer === pointer));
-    return document;
+    return plain.encode(document);
   }
 
   /** Refuses an object that omits a field, at any depth: its author may expect the stored value of that field to remain. */
@@ -149,7 +146,7 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
       if (listFields(object).some((name) => changes[name] === undefined))
         throw badRequest('the model checks the fields of the value together: pass all of them, or use set');
       const assigned = Object.fromEntries(Object.entries(changes).filter(([name]) => !removes(name)));
-      toDocument(object, assigned, '', { keyspace: target.keyspace });
+      encode(object, assigned, '', { keyspace: target.keyspace });
     }
     return Object.entries(changes).flatMap(([name, value]): readonly Assignment[] => {
       const path = toPointer('', name);
@@ -165,7 +162,7 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
       // This refuses a cycle, which the search for missing fields would follow.
       plain.encode(value);
       checkComplete(field, value, path);
-      return [{ op: 'add', path, value: toDocument(field, value, path, target) }];
+      return [{ op: 'add', path, value: plain.decode(encode(field, value, path, target)) }];
     });
   }
 
@@ -176,7 +173,7 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
     });
     return {
       contentType: plain.contentType,
-      encode: (value) => plain.encode(toDocument(schema, value, '', toTarget(value))),
+      encode: (value) => encode(schema, value, '', toTarget(value)),
       decode(bytes) {
         const stored = plain.decode(bytes);
         const [value, layout] = carryUnknown(stored, parse(schema, stored, ''), keyspace);

@@ -27,6 +27,8 @@ interface Origin {
 }
 
 const ORIGIN = Symbol('holdfast.unknownMembers');
+/** A value has only an empty token, so that a log of it does not show what its model hides. */
+const ORIGINS = new WeakMap<object, Origin>();
 /** Most keys that a {@link ReadLog} remembers. */
 const LOGGED_KEYS_MAX = 50_000;
 
@@ -79,7 +81,9 @@ export function carryUnknown<T>(stored: unknown, read: T, keyspace: string): rea
     if (!Array.isArray(own) && (pointer === '' || layout.has(pointer))) {
       const members = Object.entries(document).filter(([name]) => !Object.hasOwn(own, name));
       const origin = { keyspace, members: Object.fromEntries(members), ...(pointer === '' && { layout }) };
-      Reflect.set(copy, ORIGIN, origin);
+      const token = {};
+      ORIGINS.set(token, origin);
+      Reflect.set(copy, ORIGIN, token);
     }
     return Object.isFrozen(own) ? Object.freeze(copy) : copy;
   };
@@ -126,7 +130,8 @@ export function listAdditions(
 }
 
 function findOrigin(value: unknown, keyspace: string): Origin | undefined {
-  const origin = isContainer(value) ? (value as { readonly [ORIGIN]?: Origin })[ORIGIN] : undefined;
+  const token = isContainer(value) ? (value as { readonly [ORIGIN]?: object })[ORIGIN] : undefined;
+  const origin = token && ORIGINS.get(token);
   return origin?.keyspace === keyspace ? origin : undefined;
 }
 

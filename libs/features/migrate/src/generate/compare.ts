@@ -12,6 +12,7 @@ import { DefinitionError, PathError } from '@holdfast/index';
 import { QueryError } from '@holdfast/query';
 import { createDefinition, SchemaError } from '@holdfast/schema';
 import { badRequest, hasCode, HoldfastError } from '@holdfast/wire';
+import { replaySchemas } from '../base-schemas.ts';
 import { OTHER_APPLICATION } from '../history.ts';
 import type { Migration } from '../migration-files.ts';
 import { type KeyspaceState, replay, type Settings, toSettings } from './keyspace-state.ts';
@@ -34,7 +35,7 @@ interface DeclaredKeyspace {
 }
 
 /** What {@link compareDeclaration} compares with the cluster. */
-export interface ComparisonRequest extends Omit<GenerateOptions, 'lastFile'> {
+export interface ComparisonRequest extends Omit<GenerateOptions, 'lastFile' | 'schemas'> {
   readonly keyspaces: readonly DeclaredKeyspace[];
   readonly migrations: readonly Migration[];
   /** The state of each migration that the files or the records have. */
@@ -104,7 +105,10 @@ export async function compareDeclaration(
   const { revalidated, ...generated } =
     obstacles.length > 0
       ? { ...NOTHING_GENERATED, obstacles }
-      : generateMigration({ declared, written, cluster }, { ...options, lastFile: migrations.at(-1)?.file });
+      : generateMigration(
+          { declared, written, cluster },
+          { ...options, lastFile: migrations.at(-1)?.file, schemas: replaySchemas(migrations) },
+        );
 
   const violations: ViolationCount[] = [];
   for (const keyspace of mayCount ? revalidated : []) {

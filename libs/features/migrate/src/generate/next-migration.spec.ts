@@ -37,6 +37,14 @@ function listLines({ files }: { readonly files: Readonly<Record<string, string>>
 const evolve = (old: object, next: object, options?: GenerateOptions): string[][] =>
   listLines(change(withSchema(old), withSchema(next), options));
 
+it('records the names of an enum without a gap, and has one if a number gets another name', () => {
+  const states = (names?: string): object =>
+    object({ state: { enum: [1, 2], ...(names && { $comment: `holdfast:reads members ${names}` }) } });
+  expect(evolve(states(), states('a=1 b=2'))).toEqual([[setSchema(2)]]);
+  expect(evolve(states('a=1 b=2'), states('b=2 a=1'))).toEqual([]);
+  expect(evolve(states('a=1 b=2'), states('b=1 a=2'))[0]).toContainEqual(GAP);
+});
+
 describe('keyspaces', () => {
   const state = {
     ...withIndexes({
@@ -50,7 +58,8 @@ describe('keyspaces', () => {
 
   it('creates one in a single migration, and keeps the digits of its schema', () => {
     expect(change(undefined, state, { lastFile: undefined }).files).toEqual({
-      '0001_create_users.sql': `CREATE KEYSPACE users WITH (default_ttl_ms = 5);
+      '0001_create_users.sql': `-- based-on: users none
+CREATE KEYSPACE users WITH (default_ttl_ms = 5);
 ${setSchema(1)}
 CREATE UNIQUE INDEX "by-mail" ON users (LOWER("order"."e-mail"), _value.users[*].n DESC);
 `,

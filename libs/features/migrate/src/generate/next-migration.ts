@@ -1,5 +1,6 @@
 import { parseVerbatimJson } from '@holdfast/json';
 import { badRequest } from '@holdfast/wire';
+import { formatBase, type Schemas } from '../base-schemas.ts';
 import { formatList } from '../name-list.ts';
 import { Answers, type Decisions, type Question } from './answers.ts';
 import { listUntypedTimes } from './field-types.ts';
@@ -48,6 +49,8 @@ export interface Sides {
 export interface GenerateOptions extends Decisions {
   /** The name of the last migration, after whose number the new ones follow. */
   readonly lastFile?: string | undefined;
+  /** The schemas that the existing migrations set, which the new ones name as their bases. */
+  readonly schemas?: Schemas | undefined;
   /** The description in the names of the new files. Default: one that names the keyspaces. */
   readonly name?: string | undefined;
 }
@@ -127,6 +130,7 @@ export function generateMigration(
         ? {}
         : draft.toFiles(
             (options.name ?? summary).replace(/(?<![a-z])(?:down|undo|rollback)$/i, '$&_migration'),
+            new Map(options.schemas),
           ),
   };
 }
@@ -160,7 +164,7 @@ function getSetting({ settings }: KeyspaceState, name: SettingName): string | nu
   return settings[name] ?? DEFAULT_SETTINGS[name];
 }
 
-/** A statement, a comment, or a schema to set. The name of its file has the suffix. */
+/** A statement, a comment, or a schema to set; undefined drops it. The name of its file has the suffix. */
 type Line = string | { readonly keyspace: string; readonly schema: unknown; readonly suffix?: string };
 
 interface SchemaChange extends SchemaEffects {
@@ -201,15 +205,25 @@ class Phase {
     ].flat();
   }
 
-  toFiles(number: string, name: string, heading: readonly string[]): Record<string, string> {
+  /** @param current the schemas before this migration, which it replaces with those after it */
+  toFiles(
+    number: string,
+    name: string,
+    heading: readonly string[],
+    current: Schemas,
+  ): Record<string, string> {
     const schemas: Record<string, string> = {};
+    const changed = new Set(this.lines.flatMap((line) => (typeof line === 'string' ? [] : line.keyspace)));
+    const bases = [...changed].map((keyspace) => formatBase(keyspace, current.get(keyspace)));
     const lines = this.lines.map((line) => {
       if (typeof line === 'string') return line;
+      current.set(line.keyspace, JSON.stringify(line.schema));
+      if (line.schema === undefined) return `ALTER KEYSPACE ${formatName(line.keyspace)} DROP SCHEMA;`;
       const file = `${number}_${line.keyspace}${line.suffix ?? ''}.json`;
       schemas[file] = `${JSON.stringify(line.schema, undefined, 2)}\n`;
       return `ALTER KEYSPACE ${formatName(line.keyspace)} SET SCHEMA FROM ${formatValue(file)};`;
     });
-    return { [`${number}_${name}.sql`]: `${[...heading, ...lines].join('\n')}\n`, ...schemas };
+    return { [`${number}_${name}.sql`]: `${[...heading, ...bases, ...lines].join('\n')}\n`, ...schemas };
   }
 }
 
@@ -272,7 +286,7 @@ class Draft {
     this.#second.builds.push(...indexes.second);
   }
 
-  toFiles(name: string): Record<string, string> {
+  toFiles(name: string, schemas: Schemas): Record<string, string> {
     const hasGaps = this.#first.conversions.length + this.#first.values.length > 0;
     const [first, second] = this.answers.hasRenames
       ? [[RENAME_HEADING], []]
@@ -281,7 +295,12 @@ class Draft {
     const files = phases.flatMap((phase, i) => {
       const number = String(Number(this.#lastNumber) + 1 + i).padStart(this.#lastNumber.length, '0');
       return Object.entries(
-        phase.toFiles(number, i === 0 ? name : `finish_${name}`, phase === this.#first ? first : second),
+        phase.toFiles(
+          number,
+          i === 0 ? name : `finish_${name}`,
+          phase === this.#first ? first : second,
+          schemas,
+        ),
       );
     });
     return Object.fromEntries(files);
@@ -306,10 +325,7 @@ class Draft {
     if (next === undefined) {
       if (old === undefined) return nothing;
       this.answers.ask(`schema:${formatName(keyspace)}`);
-      first.expansions.push(
-        ...listTimeGaps(old, next),
-        `ALTER KEYSPACE ${formatName(keyspace)} DROP SCHEMA;`,
-      );
+      first.expansions.push(...listTimeGaps(old, next), { keyspace, schema: undefined });
       return { ...nothing, schemas: [old, undefined] };
     }
     const final = { keyspace, schema: parseVerbatimJson(next) };

@@ -1,7 +1,7 @@
 import { compareDecimals, parseDecimal, parseVerbatimJson } from '@holdfast/json';
 import { FORMATS, KEYWORDS } from '@holdfast/schema';
 import { badRequest } from '@holdfast/wire';
-import { DERIVES_VALUES, READ_RULE_PREFIX, READS_STRICTLY } from '../schema-comment.ts';
+import { DERIVES_VALUES, ENUM_MEMBERS_PREFIX, READ_RULE_PREFIX, READS_STRICTLY } from '../schema-comment.ts';
 
 /** The work of one comparison. A step compares two subschemas, and the conversion of one takes several. */
 const STEPS_MAX = 50_000;
@@ -267,6 +267,12 @@ export class Shapes {
       switch (name) {
         case 'default':
           return true;
+        case '$comment': {
+          const [members, old] = [wide, narrow].map(listEnumMembers);
+          if (members === undefined) return isEqual(name);
+          // Numbers without names, as 0.1.0 has described them, have no meaning that could change.
+          return old === undefined ? other === undefined : [...old].every((member) => members.has(member));
+        }
         case 'type':
           return own === other || (own === 'number' && other === 'integer');
         case 'enum':
@@ -376,6 +382,11 @@ export function derivesValues(schema: string): boolean {
 /** Whether an object has the comment {@link READS_STRICTLY}. */
 export function isStrict({ $comment }: Shape): boolean {
   return typeof $comment === 'string' && $comment.startsWith(READS_STRICTLY);
+}
+
+function listEnumMembers({ $comment }: Shape): ReadonlySet<string> | undefined {
+  const isEnum = typeof $comment === 'string' && $comment.startsWith(`${ENUM_MEMBERS_PREFIX} `);
+  return isEnum ? new Set($comment.split(' ')) : undefined;
 }
 
 /** The first of these fields that a path of an expression names or enters. */

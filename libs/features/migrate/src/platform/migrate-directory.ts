@@ -48,7 +48,7 @@ export interface MigrateOptions extends ApplyMigrationsOptions {}
  *
  * @returns the number of migrations that were completed during this call
  * @throws HoldfastError as {@link readMigrationFiles}; `HF_BAD_REQUEST` or `HF_QUERY_INVALID` for a file that is refused;
- *   `HF_CONFLICT` if migrations are in doubt after a restore; or that of a failed statement, with its file and line. The statements
+ *   `HF_CONFLICT` if migrations are in doubt; or that of a failed statement, with its file and line. The statements
  *   before it stay applied.
  */
 export async function migrate(

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { model as toCodec, type ModelSchema } from '@holdfast/client';
 import { badRequest } from '@holdfast/wire';
-import { DERIVES_VALUES, READ_RULE_PREFIX, READS_STRICTLY } from '../schema-comment.ts';
+import { DERIVES_VALUES, ENUM_MEMBERS_PREFIX, READ_RULE_PREFIX, READS_STRICTLY } from '../schema-comment.ts';
 
 type Converter = (options: {
   readonly target: 'draft-2020-12';
@@ -28,6 +28,8 @@ interface ZodSchema extends ModelSchema {
   readonly _zod: { readonly optin?: string };
   readonly def: {
     readonly type: string;
+    /** The members of an enum. One of TypeScript also maps each number back to its name. */
+    readonly entries?: Readonly<Record<string, string | number>>;
     /** The two sides of a pipe. */
     readonly in?: ZodSchema;
     readonly out?: ZodSchema;
@@ -100,9 +102,15 @@ function hasClosedIntersection(part: unknown): boolean {
 
 /** Removes the rules that would refuse a value of the codec, and takes defaults from what the model reads, which zod's annotations can miss. */
 function fitToCodec({ zodSchema, jsonSchema }: ZodPart): void {
-  const { type, shape, catchall, checks = [] } = zodSchema.def;
+  const { type, shape, catchall, entries = {}, checks = [] } = zodSchema.def;
   Object.assign(jsonSchema, WRITTEN_AS[type]);
   if (catchall?.def.type === 'never') jsonSchema['$comment'] = READS_STRICTLY;
+  const members = Object.entries(entries).filter(([, value]) => typeof value === 'number');
+  if (members.length > 0)
+    jsonSchema['$comment'] = [
+      ENUM_MEMBERS_PREFIX,
+      ...members.map(([name, value]) => `${name}=${value}`),
+    ].join(' ');
   // The schema of a pipe is that of its last stage, but a stored value must also pass the others.
   const inputs = listStages(zodSchema)
     .slice(0, -1)

@@ -97,7 +97,7 @@ class Migration:
     file: str
     state: Literal["pending", "partial", "applied", "in_doubt"]
     """
-    `partial`: it is running, or it has failed or was interrupted. `in_doubt`: one of its keyspaces was restored or created again, and it must be marked before any migration can run.
+    `partial`: it is running, or it has failed or was interrupted. `in_doubt`: one of its keyspaces was restored, created again, or migrated with other records, and it must be marked before any migration can run.
     """
     on_request: bool | None = None
     """

@@ -116,6 +116,12 @@ it('shows them neither in JSON, nor in a log, nor in another keyspace', async ()
   );
 });
 
+it('does not carry them in a message', async () => {
+  await db.queue('orders').enqueue(STORED);
+  const [message] = await db.queue('orders', { codec: model(Order) }).receive();
+  expect(message.body).toEqual(Order.parse(STORED));
+});
+
 it('drops a member that the code of the model converts', async () => {
   const convert = ({ title, ...rest }: Record<string, unknown>): unknown => ({
     ...rest,

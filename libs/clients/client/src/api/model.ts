@@ -59,6 +59,8 @@ type Assignment = { readonly op: 'add' | 'remove'; readonly path: string; readon
 /** Converts the changes of an update into a JSON Patch. A merge patch could not store `null`. */
 export const TO_JSON_PATCH = Symbol('toJsonPatch');
 const FOR_KEY = Symbol('forKey');
+/** Not a valid name. */
+const NO_KEYSPACE = '/';
 /** Most unknown members that a write tests one by one. */
 const TRIED_MEMBERS_MAX = 100;
 /** Not a member of the codecs, because a copy of one can have another `encode`. */
@@ -176,6 +178,7 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
       encode: (value) => encode(schema, value, '', toTarget(value)),
       decode(bytes) {
         const stored = plain.decode(bytes);
+        if (keyspace === NO_KEYSPACE) return parse(schema, stored, '');
         const [value, layout] = carryUnknown(stored, parse(schema, stored, ''), keyspace);
         if (key !== undefined) log?.record(keyspace, key, schema, layout);
         return value;
@@ -204,6 +207,11 @@ export function forKeyspace<T>(codec: Codec<T>, keyspace: string, log: ReadLog):
   const bind = BINDERS.get(codec);
   if (bind === undefined) return codec;
   return { ...bind(keyspace), [FOR_KEY]: (key) => bind(keyspace, log, key) } as ModelCodec<T>;
+}
+
+/** The codec for a value that is no row, such as a message, and so has no members to keep. */
+export function forMessage<T>(codec: Codec<T>): Pick<Codec<T>, 'decode'> {
+  return (BINDERS.get(codec)?.(NO_KEYSPACE) as Codec<T> | undefined) ?? codec;
 }
 
 /** The codec for one row, given a result of {@link forKeyspace}. */

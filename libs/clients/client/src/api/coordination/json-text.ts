@@ -1,6 +1,7 @@
 import { decodeUtf8, utf8 } from '@holdfast/io';
 import { badRequest } from '@holdfast/wire';
 import { type Codec, encodeValue } from '../codec.ts';
+import { forMessage } from '../model.ts';
 
 export interface CodecOption<T> {
   /** Must produce JSON. Default `json()`. */
@@ -17,7 +18,7 @@ export function toJsonText<T>(codec: Codec<T>, value: T): string {
 export function defineDecoded(target: object, name: string, codec: Codec<unknown>, text: string): void {
   try {
     Object.defineProperty(target, name, {
-      value: codec.decode(utf8(text)),
+      value: forMessage(codec).decode(utf8(text)),
       enumerable: true,
       configurable: true,
     });

@@ -28,7 +28,7 @@ export const TransactionMessageKind = {
   fence: 9,
   /** Its second round: evaluates a part at that revision. */
   read: 10,
-  /** Reserves what the checks in its content have read. Without content, it ends the reservation. */
+  /** Reserves what the checks in its content have read. Without content, it ends the reservation of its key. */
   reserve: 11,
 } as const;
 export type TransactionMessageKind = (typeof TransactionMessageKind)[keyof typeof TransactionMessageKind];

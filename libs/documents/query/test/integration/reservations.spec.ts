@@ -1,6 +1,7 @@
 import type { Client, Transaction } from '@holdfast/client';
 import { SimulatedCluster } from '@holdfast/sim';
-import { RESERVATION_MS } from '@holdfast/wire';
+import { utf8 } from '@holdfast/io';
+import { Condition, OpKind, RESERVATION_MS } from '@holdfast/wire';
 import { beforeAll, expect, it } from 'vitest';
 
 interface Row {
@@ -103,6 +104,33 @@ it('delays a write until the reservation expires, but no read, other key or writ
     }),
   );
   expect(waitsMs.map((ms) => Math.round(ms / RESERVATION_MS))).toEqual([0, 0, 0, 1]);
+});
+
+/** A commit with a chosen age, which checks a key and deletes it. */
+function commitAs(retryOf: number, name: string, condition: Condition): Promise<unknown> {
+  const key = utf8(name);
+  const transaction = {
+    checks: [{ key, condition, retryOf }],
+    success: [{ kind: OpKind.delete, key }],
+    failure: [],
+  };
+  return db.execute({ kind: OpKind.transaction, keyspace: 't', key, transaction });
+}
+
+it.each([
+  ['succeeds with its age', 1, () => commitAs(1000, 'foreign', Condition.absent)],
+  ['fails with its age', 1, () => commitAs(1000, 'foreign', Condition.exists)],
+  ['fills the range with older ones', 100, (i: number) => commitAs(1 + i, `foreign${i}`, Condition.exists)],
+])('keeps a reservation when a transaction on other keys %s', async (_, count, interfere) => {
+  const waitMs = await cluster.settle(
+    (async () => {
+      await commitAs(1000, 'absent', Condition.exists);
+      await Promise.all(Array.from({ length: count }, (__, i) => interfere(i)));
+      return measureMs(() => rowsOf(others[0]).delete('absent'));
+    })(),
+  );
+  expect(waitMs).toBeGreaterThan(RESERVATION_MS / 2);
+  await cluster.pass(RESERVATION_MS);
 });
 
 it.each([

@@ -1,5 +1,5 @@
 /** The message with which the deciding range makes and ends the reservations of a transaction (ADR 0174). */
-import { type Clock, EMPTY_BYTES } from '@holdfast/io';
+import type { Clock } from '@holdfast/io';
 import {
   EMPTY_TRANSACTION_MESSAGE,
   encodeTransaction,
@@ -7,6 +7,7 @@ import {
   RESERVATION_MS,
   TransactionMessageKind,
 } from '@holdfast/wire';
+import { dataKey } from '../../base/tree-keys.ts';
 import { collectUsedKeys, partition, type TransactionPart } from './partition.ts';
 import type { RangeLocator } from './range-locator.ts';
 import { DONE, type RangeRequest, type RangeRpc, refusal, type Reply } from './range-rpc.ts';
@@ -24,18 +25,24 @@ export function sendReservations(
   beganAt: number,
   willRetry: boolean,
 ): void {
-  for (const { keys, transaction } of parts) {
-    const checks = willRetry ? transaction.checks.filter(({ retryOf }) => retryOf !== undefined) : [];
+  for (const { transaction } of parts) {
+    const checks = transaction.checks.filter(({ retryOf }) => retryOf !== undefined);
+    if (checks.length === 0) continue;
+    const key = dataKey(checks[0].keyspace, checks[0].key);
     const request = {
       ...EMPTY_TRANSACTION_MESSAGE,
       kind: TransactionMessageKind.reserve,
-      key: keys[0].key,
-      lastKey: keys[0].key,
+      key,
+      lastKey: key,
       revision: beganAt,
       deadlineMs: RESERVATION_MS,
-      content: checks.length === 0 ? EMPTY_BYTES : encodeTransaction({ checks, success: [], failure: [] }),
     };
-    calls.call(request, () => undefined);
+    calls.call(
+      { ...request, content: encodeTransaction({ checks, success: [], failure: [] }) },
+      () => undefined,
+    );
+    // A release names only one key, which the previous attempt may not have read. So it ends the reservation that has replaced that one.
+    if (!willRetry) calls.call(request, () => undefined);
   }
 }
 
@@ -49,7 +56,7 @@ export function receiveReservation(
   if (replica?.isLeader !== true) return reply(refusal('HF_NOT_LEADER'));
   const { reservations } = replica.locks;
   const part = content.length === 0 ? undefined : partition(readTransaction(content), () => replica.id)?.[0];
-  if (part === undefined) reservations.release(revision);
+  if (part === undefined) reservations.release(revision, key);
   else reservations.reserve(revision, collectUsedKeys(part), clock);
   reply(DONE);
 }

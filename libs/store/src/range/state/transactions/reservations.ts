@@ -3,7 +3,7 @@ import { RESERVATION_MS } from '@holdfast/wire';
 import { LockTable } from './lock-table.ts';
 import { NO_KEYS, type UsedKeys, widen } from './used-keys.ts';
 
-/** Most reservations of a range. Beyond that, the youngest one ends. */
+/** Most reservations of a range. Beyond that, a new one can only replace a younger one of the same keys. */
 export const RESERVATIONS_MAX = 64;
 /**
  * Most writes that wait for one reservation. A further one ends it, because waiting writes hold slots of their gateways, which its
@@ -42,6 +42,9 @@ interface Reservation {
  *
  * Like the unreplicated locks of CockroachDB, reservations exist only at the leader, and no guarantee depends on them. A write must not
  * hold a lock while it waits, because the next attempt could wait for that lock.
+ *
+ * Callers choose the age of their transactions, but reserve only keys that they may write. So a transaction ends only reservations with
+ * which it shares a key.
  */
 export class Reservations {
   /** The oldest first. */
@@ -53,24 +56,33 @@ export class Reservations {
 
   /** Replaces an earlier reservation of the transaction. An interval of an index counts as all its rows. Keeps the keys. */
   reserve(beganAt: number, used: UsedKeys, clock: Pick<Clock, 'monotonicMs' | 'schedule' | 'defer'>): void {
-    this.release(beganAt);
+    const wide = widen(used);
+    const rivals = this.#all.filter((other) => !other.isEnding && sharesKeys(other, wide));
+    for (const rival of rivals) if (rival.beganAt === beganAt) this.#end(rival);
+    if (this.#all.filter(({ isEnding }) => !isEnding).length >= RESERVATIONS_MAX) {
+      const youngest = rivals.at(-1);
+      if (youngest === undefined || youngest.beganAt < beganAt) return;
+      this.#end(youngest);
+    }
     const keys = new LockTable();
-    keys.add({ ...widen(used), id: EMPTY_BYTES, offer: Number.POSITIVE_INFINITY });
-    this.#all.push({
+    keys.add({ ...wide, id: EMPTY_BYTES, offer: Number.POSITIVE_INFINITY });
+    const reservation: Reservation = {
       beganAt,
       endsAtMs: clock.monotonicMs() + RESERVATION_MS,
       keys,
       waiters: [],
-      cancelTimer: clock.schedule(RESERVATION_MS, () => this.release(beganAt)),
+      cancelTimer: clock.schedule(RESERVATION_MS, () => this.#end(reservation)),
       defer: (task) => clock.defer(task),
       isEnding: false,
-    });
-    this.#all.sort((a, b) => a.beganAt - b.beganAt);
-    for (const excess of this.#all.slice(RESERVATIONS_MAX)) this.#end(excess);
+    };
+    this.#all = [...this.#all, reservation].sort((a, b) => a.beganAt - b.beganAt);
   }
 
-  release(beganAt: number): void {
-    for (const reservation of this.#all) if (reservation.beganAt === beganAt) this.#end(reservation);
+  /** @param key one of the reserved tree keys */
+  release(beganAt: number, key: Uint8Array): void {
+    for (const reservation of this.#all)
+      if (reservation.beganAt === beganAt && sharesKeys(reservation, { ...NO_KEYS, reads: [key] }))
+        this.#end(reservation);
   }
 
   clear(): void {
@@ -100,6 +112,13 @@ export class Reservations {
     if (ended.waiters.length === 0) remove();
     else ended.defer(remove);
   }
+}
+
+function sharesKeys({ keys }: Reservation, { reads, intervals }: UsedKeys): boolean {
+  return (
+    keys.findBlocker({ ...NO_KEYS, writes: reads }) !== undefined ||
+    intervals.some((interval) => keys.holderIn(interval) !== undefined)
+  );
 }
 
 function isInTheWay(reservation: Reservation, { keys, beganAt, endsAtMs }: ReservedWrite): boolean {

@@ -21,7 +21,7 @@ import type { DirectClient } from '@holdfast/client/direct';
 import { listNames, type NamesRequest } from '@holdfast/coordination';
 import { compareBytes, EMPTY_BYTES, keyspaceId, utf8 } from '@holdfast/io';
 import { Checkpoint } from '@holdfast/migrate';
-import { countStatementReads, HoldfastError, keyspaceNotFound, OpKind } from '@holdfast/wire';
+import { HoldfastError, keyspaceNotFound, OpKind } from '@holdfast/wire';
 import type { LockFigures, NamedPage, QueueFigures, QueueRates } from '../dashboard/messages.ts';
 
 const SYSTEM_KEYSPACE = keyspaceId(0);
@@ -123,7 +123,6 @@ export class CallerHandle {
         failure: [],
       };
       this.#work.spendOperations(rows.success.length);
-      this.spendReads(countStatementReads(rows.checks));
       const result = await this.#client.execute({
         ...operation,
         transaction,

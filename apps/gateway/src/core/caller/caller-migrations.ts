@@ -2,7 +2,7 @@ import { bindSchemas, bindStatements, CallerKeyspaces, grantedSpans, PER_OPERATI
 import { SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { EMPTY_BYTES } from '@holdfast/io';
 import type { MigrationClient } from '@holdfast/migrate';
-import { countStatementReads, HoldfastError, OpKind } from '@holdfast/wire';
+import { HoldfastError, OpKind } from '@holdfast/wire';
 import { CallerCoordination } from './caller-coordination.ts';
 import type { CallerRequest, Services } from './services.ts';
 
@@ -73,7 +73,7 @@ export function bindMigrations(
     async execute(operation) {
       const result = await services.client.execute(permitRows({ ...operation, deadlineMs }));
       if (operation.kind !== OpKind.transaction) spend(1, result.reads);
-      else spend(operation.transaction.success.length, countStatementReads(operation.transaction.checks));
+      else spend(operation.transaction.success.length);
       return result;
     },
     async tryLock(name, { keyspace }) {

@@ -7,7 +7,7 @@ import {
   type StatementRunner,
 } from '@holdfast/client';
 import { fromJsonForm, MESSAGES_MAX } from '@holdfast/coordination';
-import { badRequest, Consistency, countStatementReads, type Outcome } from '@holdfast/wire';
+import { badRequest, Consistency, type Outcome } from '@holdfast/wire';
 import { z } from 'zod';
 import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
 import type { ApiRequest } from '../../core/exchange/api-request.ts';
@@ -105,10 +105,7 @@ export async function executeList(
     const result = await client.transact(
       { statements, enqueue, idempotencyKey, idempotencyScope, deadlineMs },
       (runner) => charging(runner, exchange),
-      ({ checks, success }) => {
-        exchange.spendOperations(success.length);
-        exchange.spendReads(countStatementReads(checks));
-      },
+      ({ success }) => exchange.spendOperations(success.length),
     );
     if ('failure' in result) throw new ExpectationError(result.failure);
     const isApplied = enqueue.length > 0 || result.results.some(({ changes }) => changes !== undefined);

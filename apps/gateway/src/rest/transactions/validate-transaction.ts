@@ -1,6 +1,6 @@
 import { JSON_TEXT_MEMBERS, listQueueSteps } from '@holdfast/coordination';
 import { utf8 } from '@holdfast/io';
-import { countStatementReads, HoldfastError, OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
+import { HoldfastError, OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
 import type { z } from 'zod';
 import type { TransactionOperation } from '@holdfast/client';
 import { runToEnd } from '@holdfast/http';
@@ -66,7 +66,6 @@ export async function validateTransaction(
   const deferred = declared > 0 ? operations : 0;
   exchange.admitOperations(operations - deferred);
   exchange.admitUpkeep(acknowledge.length + deferred);
-  if (reads !== undefined) exchange.spendReads(countStatementReads(checks));
   const { idempotencyKey, idempotencyScope, repeatedSince } = readIdempotency(request);
   const deadlineMs = readDeadline(request);
   return {

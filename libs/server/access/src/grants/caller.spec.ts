@@ -33,13 +33,24 @@ describe('a transaction', () => {
       },
     });
 
+  const scan = (end: string, key = mine) => ({
+    key,
+    condition: Condition.sameRows,
+    value: new SeenRowsBuilder().encode(utf8(end)),
+  });
+
+  it.each(['acme1', 'shared/2', ''])(
+    'needs the right to read a checked interval up to its end: "%s"',
+    (end) => {
+      const transaction = { checks: [scan(end)], success: [], failure: [] };
+      expect(() =>
+        caller.permit({ kind: OpKind.transaction, keyspace: 'users', key: mine, transaction }),
+      ).toThrow('HF_FORBIDDEN');
+    },
+  );
+
   it('reserves only the keys and intervals that its caller may write', () => {
-    const scan = (end: string) => ({
-      key: mine,
-      condition: Condition.sameRows,
-      value: new SeenRowsBuilder().encode(utf8(end)),
-    });
-    const checks = [check(mine), check(shared), scan('acme/9'), scan('beta/')];
+    const checks = [check(mine), check(shared), scan('acme/9'), scan('shared/9', shared)];
     const { transaction } = caller.permit({
       kind: OpKind.transaction,
       keyspace: 'users',

@@ -10,6 +10,7 @@ import type {
 } from '@holdfast/client';
 import { crc32, EMPTY_BYTES, encodeUtf8, type KeyspaceId, prefixEnd, utf8 } from '@holdfast/io';
 import {
+  countStatementReads,
   describeMissingKeyspace,
   findEndKey,
   findReturned,
@@ -30,6 +31,7 @@ import {
 } from './authorize.ts';
 import type { Budget } from '../usage/budget.ts';
 import { CLUSTER, type Grant, type Principal, type Role, ROLES } from './principal.ts';
+import { PER_OPERATION } from '../usage/per-operation.ts';
 import type { Usage } from '../usage/usage.ts';
 
 /** The parts of an operation that determine whether it is allowed. */
@@ -145,6 +147,12 @@ export class Caller {
     if (this.#accounts !== undefined) this.#budget?.spendWritten(this.#accounts.monotonicMs(), bytes);
   }
 
+  /** Takes the stored rows that nodes have read for it, returned or not, from its budget. */
+  chargeReads(count: number): void {
+    if (count > 0 && this.#accounts !== undefined)
+      this.#budget?.spendOperations(this.#accounts.monotonicMs(), count / PER_OPERATION.read);
+  }
+
   /** See `Budget.payForMessage`. */
   payForMessage(isFirst: boolean): boolean {
     if (this.#accounts === undefined || this.#budget === undefined) return true;
@@ -170,6 +178,8 @@ export class Caller {
       const permitted = this.#permitSteps(keyspace, transaction);
       const { checks, success, failure } = permitted;
       operation.transaction = permitted;
+      // Not before the rights are checked, because the charge discloses how many rows the checks have counted.
+      this.chargeReads(countStatementReads(checks));
       if ((permitted.acknowledge ?? permitted.cancel ?? permitted.reschedule) !== undefined)
         operation.mayReadPrefix = this.mayReadPrefix.bind(this);
       // A transaction is routed by its first step.
@@ -186,15 +196,16 @@ export class Caller {
     return operation;
   }
 
-  /** A check discloses whether a key has a value or a revision: it needs the right to read, as a get does. */
+  /** A check discloses something about each of its keys, so it needs the right to read them all, whoever has sealed it. */
   #permitSteps(keyspace: string, transaction: TransactionRequest): TransactionRequest {
     const { checks, success, failure, fences, enqueue, acknowledge, cancel, reschedule } = transaction;
     const permitted = <S extends RequestedCheck | RequestedStep>(step: S): S => {
       const writes = 'kind' in step && isWrite(step.kind);
       const name = step.keyspace === undefined ? keyspace : nameIn(step.keyspace);
-      const granted = this.#demand(writes ? 'write' : 'read', name, { key: step.key }, HIDDEN_STEP);
+      const span = 'kind' in step ? { key: step.key } : toSpan(step);
+      const granted = this.#demand(writes ? 'write' : 'read', name, span, HIDDEN_STEP);
       if (writes && returnsValue(step)) this.#onAccess?.('read', name);
-      const mayDelay = !('retryOf' in step) || this.#mayReserve(name, granted, step);
+      const mayDelay = !('retryOf' in step) || this.#mayReserve(name, granted, span);
       return { ...step, keyspace: granted, ...(!mayDelay && { retryOf: undefined }) };
     };
     return {
@@ -210,10 +221,7 @@ export class Caller {
   }
 
   /** A reservation delays the writes of others, so it needs the right to write, as `SELECT … FOR UPDATE` does in PostgreSQL. */
-  #mayReserve(name: string, granted: string | KeyspaceId, check: RequestedCheck): boolean {
-    const { key, condition, value = EMPTY_BYTES } = check;
-    const end = findEndKey({ condition, value });
-    const span = end === undefined ? { key } : { start: key, end };
+  #mayReserve(name: string, granted: string | KeyspaceId, span: Span): boolean {
     return this.mayWrite({ name }, span) && this.#bind('write', name, span) === granted;
   }
 
@@ -348,6 +356,12 @@ export class Caller {
     this.#onAccess?.(role, name);
     return this.#bind(role, name, span);
   }
+}
+
+/** All keys that a check depends on. */
+function toSpan({ key, condition, value = EMPTY_BYTES }: RequestedCheck): Span {
+  const end = findEndKey({ condition, value });
+  return end === undefined ? { key } : { start: key, end };
 }
 
 /** Whether the result of a write has the stored value. */

@@ -4,7 +4,7 @@ import { addWorkers, LatestWorker, leaderlessProblems, LeaderlessWorkload, TestR
 import { expect, onTestFinished } from 'vitest';
 import { Balancer, hasBalancer } from './balancer.ts';
 import { WAIT_MS_MAX, type LaunchedCluster } from './launched-cluster.ts';
-import { Http, parseBody } from './http.ts';
+import { parseBody } from './http.ts';
 import { LONG_DEADLINE_MS } from './patient-client.ts';
 
 const WORKERS = 4;
@@ -14,20 +14,19 @@ const WORKERS = 4;
  * gateway is older than the outage and one starts during it. Then the nodes come back, and all replicas have to be equal, with
  * everything that was acknowledged.
  *
- * @param during called when both gateways serve, with a client of the newer one
+ * @param during called when both gateways serve, with the address of the newer one
  */
 export async function outage(
   cluster: LaunchedCluster,
   keyspace: string,
-  token: string,
-  during: (late: Http) => Promise<void>,
+  during: (lateUrl: string) => Promise<void>,
 ): Promise<void> {
   const [port = 0] = await freePorts(1);
   const older = Number(new URL(cluster.gatewayUrl).port);
   const balancer = hasBalancer ? await Balancer.start([older, port]) : undefined;
   let retries = 0;
   const observer = { retried: () => retries++ };
-  const client = cluster.newGatewayClient(balancer?.url ?? cluster.gatewayUrl, token, { observer });
+  const client = cluster.newGatewayClient(balancer?.url ?? cluster.gatewayUrl, cluster.rootKey, { observer });
   const target = { keyspace, countRepeats: () => retries, levels: ['one'] } as const;
   const workload = new LeaderlessWorkload('leaderless', cluster.clock, LatestWorker, target);
   const pace = { thinkMs: 40, deadlineMs: LONG_DEADLINE_MS };
@@ -47,8 +46,7 @@ export async function outage(
   const { child: gateway } = await cluster.addGateway({}, port);
   onTestFinished(() => gateway.signal('SIGKILL'));
   await balancer?.hasBoth();
-  const late = new Http(httpUrl(port), token);
-  await during(late);
+  await during(httpUrl(port));
   await awaitProgress();
   await cluster.restart(...others);
   await awaitProgress();
@@ -66,7 +64,6 @@ export async function outage(
     if (item !== undefined) last.set(key, item.revision);
   }
   expect(leaderlessProblems(operations, last, false)).toEqual([]);
-  await late.close();
   gateway.signal('SIGKILL');
   await gateway.ended;
 }

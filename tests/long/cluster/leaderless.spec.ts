@@ -1,9 +1,9 @@
 import { REPLICA_PLACES } from '@holdfast/catalog';
 import { until } from '@holdfast/launcher';
-import { beforeAll, expect, it, onTestFailed } from 'vitest';
+import { beforeAll, expect, it, onTestFailed, onTestFinished } from 'vitest';
 import { WAIT_MS_MAX, clusterOfFile, LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { command } from '../../framework/command.ts';
-import { type Answer, parseBody } from '../../framework/http.ts';
+import { type Answer, Http, parseBody } from '../../framework/http.ts';
 import { outage } from '../../framework/outage.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -64,7 +64,16 @@ it('a leaderless keyspace serves its clients while two of three nodes are dead',
     expect.any(String),
   ]);
 
-  await outage(cluster, 'carts', token, async (shop) => {
+  const shop = new Http(cluster.gatewayUrl, token);
+  onTestFinished(() => shop.close());
+  expect((await shop.request('GET', `${KEYS}/before`)).status).toBe(200);
+
+  await outage(cluster, 'carts', async (lateUrl) => {
+    // This gateway cannot know whether the key was revoked.
+    const late = new Http(lateUrl, token);
+    const unverified = await late.request('PUT', `${KEYS}/42`, { body: 'x' });
+    await late.close();
+    expect(unverified.problem).toMatchObject({ code: 'HF_UNAVAILABLE', outcome: 'not_applied' });
     const written = await shop.request('PUT', `${KEYS}/42`, { body: '["pen"]', headers: JSON_TYPE });
     expect([written.status, written.headers[LEVEL]]).toEqual([200, 'requested=one, served=one']);
     const read = await shop.request('GET', `${KEYS}/42`);

@@ -21,6 +21,6 @@ it(
       headers: { 'content-type': 'application/json' },
     });
     expect(created.status).toBe(201);
-    await outage(cluster, 'carts', cluster.rootKey, () => pause(MINUTES * 60_000));
+    await outage(cluster, 'carts', () => pause(MINUTES * 60_000));
   },
 );

@@ -50,7 +50,7 @@ export const tokenSettings = {
     .enum(['allow', 'refuse'])
     .default('allow')
     .describe(
-      'While no majority of the nodes answers, `allow` looks up API keys and sessions at a single node, which may have missed their revocation. `refuse` responds with 503 instead, also in leaderless keyspaces.',
+      'While no majority of the nodes answers, `allow` keeps accepting the API keys and sessions that this process has verified before and that stay in use. `refuse` responds with 503 to those too.',
     ),
   rootKey: rootKeysSetting
     .optional()

@@ -24,6 +24,7 @@ import { JwtTokens } from './jwt/jwt-tokens.ts';
 import { keysOfFile, keysOfIssuer, keysOfUrl } from './jwt/key-sources.ts';
 import { Owners } from './owners.ts';
 import { RestoredKeyspaces } from './grants/restored-keyspaces.ts';
+import { CREDENTIAL_REFRESH_MS } from './cluster/credential-cache.ts';
 import { SystemRecords } from './cluster/system-records.ts';
 import { TemporaryTokens } from './temporary/temporary-tokens.ts';
 import { UsageStore } from './usage/usage-store.ts';
@@ -50,7 +51,7 @@ export interface Access {
   readonly owners: Owners;
   /** Undefined when the settings name no issuer. */
   readonly jwts: JwtTokens | undefined;
-  /** Stops following the keys for JWTs, and the files of the root key, the wrapping key, and the grants and authorities of certificates. */
+  /** Stops following the credentials in use, the keys for JWTs, and the files of the root key, the wrapping key, and the grants and authorities of certificates. */
   close(): void;
 }
 
@@ -72,14 +73,10 @@ export function createAccess(
   const records = new SystemRecords(client, { needsMajority: settings.authWithoutMajority === 'refuse' });
   const store = new ApiKeyStore(records);
   const ring = new ApiKeyRing(store, clock);
-  // By default, tokens are also accepted without a majority of the nodes.
-  const recalled: Pick<SystemRecords, 'get' | 'put' | 'change'> = {
-    get: (...key) => records.recall(...key),
-    put: (...change) => records.put(...change),
-    change: (...change) => records.change(...change),
-  };
+  // JWTs and grants are bound to their keyspaces also without a majority of the nodes.
+  const recalled: Pick<SystemRecords, 'get'> = { get: (...key) => records.recall(...key) };
   const { rootKey, certificates, wrappingKeys, close } = followCredentials(settings, log, environment);
-  const tokens = new TemporaryTokens({ records: recalled, keys: ring, rootKey, certificates, clock });
+  const tokens = new TemporaryTokens({ records, keys: ring, rootKey, certificates, clock });
   const accounts = new Accounts(clock, {
     requestsPerSecond: settings.limitRequestsPerSecond,
     bytesPerSecond: settings.limitBytesPerSecond,
@@ -108,7 +105,11 @@ export function createAccess(
     sources.map((source) => restored.following(source)),
     certificates,
   );
+  const refreshing = setInterval(() => {
+    for (const cached of [ring, tokens, dynamoDbCredentials.ring]) cached.refresh();
+  }, CREDENTIAL_REFRESH_MS).unref();
   const closeAll = (): void => {
+    clearInterval(refreshing);
     clearInterval(timer);
     close();
   };

@@ -1,17 +1,24 @@
 import type { DirectClient } from '@holdfast/client/direct';
 import { digestToken } from '@holdfast/http';
-import { EMPTY_BYTES, utf8 } from '@holdfast/io';
+import { EMPTY_BYTES } from '@holdfast/io';
 import { SystemClock } from '@holdfast/io-node';
 import { createLogger } from '@holdfast/telemetry';
 import { Consistency, HoldfastError, OpKind } from '@holdfast/wire';
-import { beforeEach, describe, expect, it } from 'vitest';
+import { beforeEach, describe, expect, it, onTestFinished, vi } from 'vitest';
 import { z } from 'zod';
 import { accessSettings } from './access-settings.ts';
-import { CREDENTIAL_STALE_MS } from './cluster/credential-cache.ts';
+import { newApiKeySchema, newRecord } from './api-keys/api-key-record.ts';
+import {
+  CREDENTIAL_FRESH_MS,
+  CREDENTIAL_IN_USE_MS,
+  CREDENTIAL_STALE_MS,
+} from './cluster/credential-cache.ts';
 import { type Access, createAccess } from './create-access.ts';
+import { newTokenSchema } from './temporary/temporary-token.ts';
 
 const KEY_ID = '0123456789abcdef';
 const KEY = `hf_${KEY_ID}_${'A'.repeat(43)}`;
+const GRANT = { role: 'read', keyspace: '*' };
 const log = createLogger({ app: 'gateway', level: 'silent' });
 const text = new TextDecoder();
 
@@ -21,10 +28,11 @@ class TestClock extends SystemClock {
   override monotonicMs = (): number => nowMs;
 }
 
-/** The system keyspace at a majority, and at a replica that has stopped before the revocation. */
-let current: Map<string, Uint8Array>;
-let stale: Map<string, Uint8Array>;
+/** The system keyspace at a majority, and at a replica that has stopped earlier. */
+let current: Map<string, { readonly value: Uint8Array; readonly revision: number }>;
+let stale: typeof current;
 let hasMajority: boolean;
+let revision = 0;
 
 async function execute({
   kind,
@@ -36,74 +44,142 @@ async function execute({
   await Promise.resolve();
   const isWeak = consistency === Consistency.eventual;
   if (!hasMajority && !isWeak) throw new HoldfastError('HF_NO_QUORUM');
-  if (kind === OpKind.put) current.set(text.decode(key), value ?? EMPTY_BYTES);
-  for (const step of transaction?.success ?? []) {
+  for (const step of kind === OpKind.put ? [{ key, value }] : (transaction?.success ?? [])) {
     if (step.value === undefined) current.delete(text.decode(step.key));
-    else current.set(text.decode(step.key), step.value);
+    else current.set(text.decode(step.key), { value: step.value, revision: ++revision });
   }
   const stored = (isWeak ? stale : current).get(text.decode(key));
-  return { found: stored !== undefined, value: stored ?? EMPTY_BYTES, revision: 1, succeeded: true };
+  return {
+    found: stored !== undefined,
+    value: EMPTY_BYTES,
+    revision,
+    ...stored,
+    succeeded: true,
+    rows: () => ({ next: () => false }),
+  };
 }
 
 function startGateway(settings = {}): Access {
   const parsed = z.object(accessSettings).parse({ rootKey: 'r'.repeat(32), ...settings });
-  return createAccess(parsed, { execute } as unknown as DirectClient, new TestClock(), log, {});
+  const client = { execute } as unknown as DirectClient;
+  const access = createAccess({ ...parsed, wrappingKey: '1'.repeat(64) }, client, new TestClock(), log, {});
+  onTestFinished(() => access.close());
+  return access;
 }
 
-/** The answer of a gateway when all its caches have expired. */
-async function ask({ authenticator }: Access, token: string): Promise<string> {
-  nowMs += CREDENTIAL_STALE_MS;
-  try {
-    await authenticator.authenticate(`Bearer ${token}`);
-    return 'accepted';
-  } catch (error) {
-    return (error as HoldfastError).code;
+async function pass(ms: number): Promise<void> {
+  for (let left = ms; left > 0; left -= 1000) {
+    nowMs += 1000;
+    await vi.advanceTimersByTimeAsync(1000);
   }
 }
 
-describe.each(['an API key', 'a session'])('%s, at a replica that has missed its revocation', (kind) => {
-  let revoker: Access;
-  let token: string;
-  const revoke = (): Promise<unknown> =>
-    kind === 'a session'
-      ? revoker.management.tokens.closeSession(token)
-      : revoker.management.store.revoke(KEY_ID, nowMs);
+/** A credential: how a request presents it to a process, and how another process ends it. */
+interface Credential {
+  readonly present: (gateway: Access) => Promise<string | undefined> | string;
+  readonly end: () => Promise<unknown>;
+}
+
+const KINDS: Readonly<Record<string, (revoker: Access) => Promise<Credential> | Credential>> = {
+  'an API key': ({ management }) => ({
+    present: () => KEY,
+    end: () => management.store.revoke(KEY_ID, nowMs),
+  }),
+  'a replaced secret': ({ management }) => ({
+    present: () => KEY,
+    end: () => management.store.rotate(KEY_ID, digestToken('new'), 0, nowMs),
+  }),
+  async 'a temporary token'({ management, authenticator }) {
+    const request = newTokenSchema.parse({ grants: [GRANT], expiresInSeconds: 3600 });
+    const { token } = await management.tokens.create(
+      await authenticator.authenticate(`Bearer ${KEY}`),
+      request,
+    );
+    return { present: () => token, end: () => management.store.revoke(KEY_ID, nowMs) };
+  },
+  async 'a session'({ management: { tokens } }) {
+    const { token } = await tokens.openSession('ada', [], 3_600_000);
+    return { present: () => token, end: () => tokens.closeSession(token) };
+  },
+  async 'a DynamoDB credential'({ management, authenticator }) {
+    const own = management.dynamoDbCredentials.of(await authenticator.authenticate(`Bearer ${KEY}`));
+    const { id } = await own.issue(KEY, '');
+    return {
+      present: async (gateway) => (await gateway.management.dynamoDbCredentials.ring.open(id))?.token,
+      end: () => own.revoke(id),
+    };
+  },
+};
+
+describe.each(Object.keys(KINDS))('without a majority, and with an outdated replica, %s', (kind) => {
+  let credential: Credential;
+  let gateway: Access;
+
+  async function ask(at = gateway): Promise<string> {
+    try {
+      await at.authenticator.authenticate(`Bearer ${await credential.present(at)}`);
+      return 'accepted';
+    } catch (error) {
+      return (error as HoldfastError).code;
+    }
+  }
 
   beforeEach(async () => {
-    const digest = digestToken(KEY).toString('hex');
-    const record = {
-      id: KEY_ID,
-      digest,
-      name: '',
-      tenant: 'acme',
-      grants: [],
-      limits: {},
-      createdAtMs: nowMs,
-    };
-    current = new Map([[`api-key/${KEY_ID}`, utf8(JSON.stringify(record))]]);
-    hasMajority = true;
-    revoker = startGateway();
-    const session = await revoker.management.tokens.openSession('ada', [], 3_600_000);
-    token = kind === 'a session' ? session.token : KEY;
+    vi.useFakeTimers({ toFake: ['setInterval', 'clearInterval'] });
+    onTestFinished(() => void vi.useRealTimers());
+    [current, hasMajority] = [new Map(), true];
+    const revoker = startGateway();
+    const key = newApiKeySchema.parse({ tenant: 'acme', grants: [GRANT] });
+    await revoker.management.store.create(newRecord(KEY_ID, digestToken(KEY), key, nowMs));
+    credential = await KINDS[kind](revoker);
     stale = new Map(current);
+    gateway = startGateway();
+    expect(await ask()).toBe('accepted');
   });
 
-  it('stays refused in every process that has seen the revocation', async () => {
-    const [user, newcomer] = [startGateway(), startGateway()];
-    expect(await ask(user, token)).toBe('accepted');
-    await revoke();
-    for (const gateway of [user, newcomer]) expect(await ask(gateway, token)).toBe('HF_UNAUTHENTICATED');
+  it('works for as long as it stays in use, even if the replica lacks it', async () => {
     hasMajority = false;
-    for (const gateway of [revoker, user, newcomer])
-      expect(await ask(gateway, token)).toBe('HF_UNAUTHENTICATED');
+    for (stale of [stale, stale, stale, new Map(), new Map(), new Map()]) {
+      await pass(CREDENTIAL_IN_USE_MS / 2);
+      expect(await ask()).toBe('accepted');
+    }
+    await pass(CREDENTIAL_IN_USE_MS + CREDENTIAL_FRESH_MS);
+    expect([await ask(), await ask()]).toEqual(['HF_UNAVAILABLE', 'HF_UNAVAILABLE']);
+    hasMajority = true;
+    expect(await ask()).toBe('accepted');
   });
 
-  it('is accepted by other processes, unless they require a majority', async () => {
+  it('is refused after its end, although no request has come in between', async () => {
+    await credential.end();
+    await pass(CREDENTIAL_FRESH_MS);
+    hasMajority = false;
+    for (const ms of [0, CREDENTIAL_FRESH_MS, CREDENTIAL_STALE_MS, CREDENTIAL_STALE_MS]) {
+      await pass(ms);
+      expect(await ask()).not.toBe('accepted');
+    }
+  });
+
+  it('is refused where it was not in use at its end', async () => {
+    await pass(CREDENTIAL_IN_USE_MS + CREDENTIAL_FRESH_MS);
+    await credential.end();
+    hasMajority = false;
+    expect([await ask(), await ask(startGateway())]).toEqual(['HF_UNAVAILABLE', 'HF_UNAVAILABLE']);
+  });
+
+  it('is refused by a process that requires a majority', async () => {
     const strict = startGateway({ authWithoutMajority: 'refuse' });
-    expect(await ask(strict, token)).toBe('accepted');
-    await revoke();
+    expect(await ask(strict)).toBe('accepted');
     hasMajority = false;
-    expect(await ask(startGateway(), token)).toBe('accepted');
-    expect(await ask(strict, token)).toBe('HF_UNAVAILABLE');
+    for (let i = 0; i < 2; i++) await pass(CREDENTIAL_STALE_MS / 2).then(() => ask(strict));
+    expect(await ask(strict)).toBe('HF_UNAVAILABLE');
+  });
+
+  it('stays refused when the cluster is recovered from that replica', async () => {
+    await credential.end();
+    await pass(CREDENTIAL_FRESH_MS);
+    expect(await ask()).toBe('HF_UNAUTHENTICATED');
+    current = stale;
+    await pass(CREDENTIAL_STALE_MS);
+    expect(await ask()).toBe('HF_UNAUTHENTICATED');
   });
 });

@@ -4,6 +4,7 @@ import { HoldfastError } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { type ApiKeyRecord, rotateRecord } from './api-key-record.ts';
 import { CREDENTIAL_FRESH_MS, CREDENTIAL_STALE_MS } from '../cluster/credential-cache.ts';
+import type { SystemRecord } from '../cluster/system-records.ts';
 import { ApiKeyRing } from './api-key-ring.ts';
 import type { Caller } from '../grants/caller.ts';
 import { newApiKey } from './api-key-token.ts';
@@ -14,10 +15,11 @@ const records = new Map<string, ApiKeyRecord>();
 let asked = 0;
 let broken = false;
 const store = {
-  find(id: string): Promise<ApiKeyRecord | undefined> {
+  verify(id: string): Promise<SystemRecord<ApiKeyRecord> | undefined> {
     asked += 1;
     if (broken) return Promise.reject(new HoldfastError('HF_NO_QUORUM'));
-    return Promise.resolve(records.get(id));
+    const json = records.get(id);
+    return Promise.resolve(json && { key: id, json, revision: 1 });
   },
 };
 let ring: ApiKeyRing;

@@ -7,8 +7,10 @@ import { Caller } from '../grants/caller.ts';
 import type { Principal } from '../grants/principal.ts';
 import { apiKeyId } from './api-key-token.ts';
 import { CredentialCache } from '../cluster/credential-cache.ts';
+import type { SystemRecord } from '../cluster/system-records.ts';
 
 interface Entry {
+  stored: SystemRecord;
   record: ApiKeyRecord;
   /** The current one first. */
   secrets: readonly { readonly digest: TokenDigest; readonly endsAtMs: number }[];
@@ -22,14 +24,16 @@ export class ApiKeyRing implements TokenSource {
   /** When keys were last accepted by this process, in milliseconds since 1970, until `ApiKeyStore.saveUses` has stored that. */
   readonly uses = new Map<string, number>();
 
-  constructor(store: Pick<ApiKeyStore, 'find'>, clock: Pick<Clock, 'wallMs' | 'monotonicMs'>) {
-    this.#cache = new CredentialCache('API keys', clock, async (id, deadlineMs) => {
-      const record = await store.find(id, deadlineMs);
+  constructor(store: Pick<ApiKeyStore, 'verify'>, clock: Pick<Clock, 'wallMs' | 'monotonicMs'>) {
+    this.#cache = new CredentialCache('API keys', clock, async (id, deadlineMs, verified) => {
+      const stored = await store.verify(id, deadlineMs, verified?.stored);
       const before = this.#cache.peek(id);
+      if (stored === undefined || before === undefined) return stored && newEntry(stored);
       // With an unchanged record, the caller keeps its budget and counters.
-      return (
-        record && (JSON.stringify(before?.record) === JSON.stringify(record) ? before : newEntry(record))
-      );
+      if (JSON.stringify(before.stored) === JSON.stringify(stored)) return before;
+      // A recovery of the cluster can undo a rotation, which must not bring back the secrets that it has ended.
+      const isUndone = stored.revision < before.stored.revision && stored.json.revokedAtMs === undefined;
+      return isUndone ? before : newEntry(stored);
     });
     this.#clock = clock;
   }
@@ -66,6 +70,11 @@ export class ApiKeyRing implements TokenSource {
     };
   }
 
+  /** See `CredentialCache.refresh`. */
+  refresh(): void {
+    this.#cache.refresh();
+  }
+
   /** This gateway has changed the key: the next request with it reads the record again. */
   forget(id: string): void {
     this.#cache.forget(id);
@@ -97,8 +106,10 @@ function findSecret({ secrets }: Entry, digest: TokenDigest): Entry['secrets'][n
   return secrets.find((secret) => sameDigest(secret.digest, digest));
 }
 
-function newEntry(record: ApiKeyRecord): Entry {
+function newEntry(stored: SystemRecord<ApiKeyRecord>): Entry {
+  const record = stored.json;
   return {
+    stored,
     record,
     secrets: [{ digest: record.digest, endsAtMs: Number.POSITIVE_INFINITY }, ...(record.replaced ?? [])].map(
       ({ digest, endsAtMs }) => ({ digest: Buffer.from(digest, 'hex'), endsAtMs }),

@@ -4,7 +4,7 @@ import { HoldfastError } from '@holdfast/wire';
 import { type ApiKeyRecord, apiKeyRecordSchema, rotateRecord } from './api-key-record.ts';
 import { boundGrants } from '../grants/bound-grants.ts';
 import { EndedTokens } from '../cluster/ended-tokens.ts';
-import type { SystemRecords } from '../cluster/system-records.ts';
+import type { SystemRecord, SystemRecords } from '../cluster/system-records.ts';
 
 /** The time of the last use. It is apart from the key, so that its writes do not conflict with a revocation. */
 const USE_PREFIX = 'api-key-use/';
@@ -17,8 +17,7 @@ const REVOKED_KEPT_MS = 90 * 86_400_000;
 /** The API keys of the cluster: records of the system keyspace. */
 export class ApiKeyStore {
   readonly #records: SystemRecords;
-  /** The times of revocations, in milliseconds since 1970. */
-  readonly #revoked = new EndedTokens<number>();
+  readonly #revoked = new EndedTokens<SystemRecord<ApiKeyRecord>>();
 
   constructor(records: SystemRecords) {
     this.#records = records;
@@ -30,16 +29,22 @@ export class ApiKeyStore {
     await this.#records.put(API_KEY_PREFIX + record.id, { ...record, grants }, { expect: 'absent' });
   }
 
-  /**
-   * A strong read, if a majority of the nodes answers: see `SystemRecords.recall`. Only a majority can undo a revocation that this
-   * process has seen, which a restore does.
-   */
-  async find(id: string, deadlineMs?: number): Promise<ApiKeyRecord | undefined> {
-    const found = await this.#records.recall(API_KEY_PREFIX + id, deadlineMs, { confirmsAbsence: true });
-    if (found === undefined) return undefined;
-    const record = this.#noteRevocation(parseRecord(found.json));
-    const revokedAtMs = found.isUnconfirmed === true ? this.#revoked.get(id) : undefined;
-    return revokedAtMs === undefined ? record : { ...record, revokedAtMs };
+  async find(id: string): Promise<ApiKeyRecord | undefined> {
+    const found = await this.#records.get(API_KEY_PREFIX + id);
+    return found && parseRecord(found.json);
+  }
+
+  /** The record that decides whether a key is accepted: see `SystemRecords.verify`. A revocation that this process has seen is final. */
+  async verify(
+    id: string,
+    deadlineMs: number,
+    verified?: SystemRecord,
+  ): Promise<SystemRecord<ApiKeyRecord> | undefined> {
+    const found =
+      this.#revoked.get(id) ?? (await this.#records.verify(API_KEY_PREFIX + id, deadlineMs, verified));
+    const stored = found && { ...found, json: parseRecord(found.json) };
+    if (stored?.json.revokedAtMs !== undefined) this.#revoked.set(id, stored);
+    return stored;
   }
 
   async list(after: string | undefined, limit: number): Promise<ApiKeyRecord[]> {
@@ -48,7 +53,7 @@ export class ApiKeyStore {
       after === undefined ? undefined : API_KEY_PREFIX + after,
       limit,
     );
-    return records.map(({ json }) => this.#noteRevocation(parseRecord(json)));
+    return records.map(({ json }) => parseRecord(json));
   }
 
   /** Stores the times of `ApiKeyRing.uses`, and removes them there. @throws HoldfastError */
@@ -71,7 +76,9 @@ export class ApiKeyStore {
   async revoke(id: string, nowMs: number): Promise<ApiKeyRecord> {
     const revoke = (record: ApiKeyRecord): ApiKeyRecord =>
       record.revokedAtMs === undefined ? { ...record, revokedAtMs: nowMs } : record;
-    return this.#noteRevocation(await this.#change(id, revoke, REVOKED_KEPT_MS));
+    const json = await this.#change(id, revoke, REVOKED_KEPT_MS);
+    this.#revoked.set(id, { key: API_KEY_PREFIX + id, json, revision: 0 });
+    return json;
   }
 
   /** @throws HoldfastError `HF_NOT_FOUND`, and as {@link rotateRecord} */
@@ -97,11 +104,6 @@ export class ApiKeyStore {
       };
       if (json === record || (await this.#records.change(change)) !== undefined) return json;
     }
-  }
-
-  #noteRevocation(record: ApiKeyRecord): ApiKeyRecord {
-    if (record.revokedAtMs !== undefined) this.#revoked.set(record.id, record.revokedAtMs);
-    return record;
   }
 }
 

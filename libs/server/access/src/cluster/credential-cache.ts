@@ -5,9 +5,11 @@ import { LOOKUPS_MAX } from './system-records.ts';
 /** An older entry is read again before it is used, so a revoked credential works at most this long, in milliseconds. */
 export const CREDENTIAL_FRESH_MS = 5000;
 /** After this it is read again in the background, so that a credential in use never waits. */
-const REFRESH_AFTER_MS = 2000;
+export const CREDENTIAL_REFRESH_MS = 2000;
 /** While the store is not reachable, entries of up to this age are used. */
 export const CREDENTIAL_STALE_MS = 60_000;
+/** A credential is in use for this long after each request, in milliseconds. */
+export const CREDENTIAL_IN_USE_MS = 60_000;
 /** Pause after a failed lookup. */
 const RETRY_AFTER_MS = 1000;
 /** Longest wait for the store. */
@@ -21,12 +23,23 @@ interface Entry<T> {
   readonly value: T;
   readonly readAtMs: number;
   retryAtMs: number;
+  usedAtMs: number;
 }
 
-/** Resolves to undefined for an unknown id. @throws HoldfastError */
-type Read<T> = (id: string, deadlineMs: number) => Promise<T | undefined>;
+/**
+ * Resolves to undefined for an unknown id.
+ *
+ * @param verified see `SystemRecords.verify`
+ * @throws HoldfastError
+ */
+type Read<T> = (id: string, deadlineMs: number, verified: T | undefined) => Promise<T | undefined>;
 
-/** Stored credentials that can be revoked, by their public ids. A request with a recently used one needs no lookup. */
+/**
+ * Stored credentials that can be revoked, by their public ids. A request with a recently used one needs no lookup.
+ *
+ * A credential in use is read again every few seconds, so this process has seen every revocation up to the moment at which it loses
+ * the majority. It cannot know that of any other credential, which therefore needs a majority.
+ */
 export class CredentialCache<T> {
   readonly #name: string;
   readonly #clock: Pick<Clock, 'monotonicMs'>;
@@ -35,9 +48,16 @@ export class CredentialCache<T> {
   /** For each unknown id: how long it counts as unknown. */
   readonly #unknown = new LruMap<string, number>(UNKNOWN_MAX);
   readonly #lookups = new Map<string, Promise<T | undefined>>();
+  /** The ids that have been in use ever since a majority confirmed their records. */
+  readonly #inUse = new Set<string>();
+  readonly #staleMs: number;
 
-  /** @param name of the credentials in errors, in the plural */
-  constructor(name: string, clock: Pick<Clock, 'monotonicMs'>, read: Read<T>) {
+  /**
+   * @param name of the credentials in errors, in the plural
+   * @param staleMs replaces {@link CREDENTIAL_STALE_MS} while lookups fail
+   */
+  constructor(name: string, clock: Pick<Clock, 'monotonicMs'>, read: Read<T>, staleMs = CREDENTIAL_STALE_MS) {
+    this.#staleMs = staleMs;
     this.#name = name;
     this.#clock = clock;
     this.#read = read;
@@ -53,15 +73,27 @@ export class CredentialCache<T> {
     const nowMs = this.#clock.monotonicMs();
     const entry = this.#known.get(id);
     if (entry === undefined) return (this.#unknown.get(id) ?? 0) > nowMs ? undefined : this.#lookup(id);
+    if (nowMs - entry.usedAtMs >= CREDENTIAL_IN_USE_MS) this.#inUse.delete(id);
+    entry.usedAtMs = nowMs;
     const ageMs = nowMs - entry.readAtMs;
-    if (ageMs < REFRESH_AFTER_MS) return entry.value;
+    if (ageMs < CREDENTIAL_REFRESH_MS) return entry.value;
     const mayAsk = nowMs >= entry.retryAtMs;
     if (ageMs < CREDENTIAL_FRESH_MS) {
       if (mayAsk) this.#lookup(id).catch(() => undefined);
       return entry.value;
     }
-    if (ageMs >= CREDENTIAL_STALE_MS) return this.#lookup(id);
+    if (ageMs >= this.#staleMs || !this.#inUse.has(id)) return this.#lookup(id);
     return mayAsk ? this.#lookup(id).catch(() => entry.value) : entry.value;
+  }
+
+  /** Reads the credentials in use again, between their requests. Call this every {@link CREDENTIAL_REFRESH_MS}. */
+  refresh(): void {
+    const nowMs = this.#clock.monotonicMs();
+    for (const id of this.#inUse) {
+      const entry = this.#known.get(id);
+      if (entry === undefined || nowMs - entry.usedAtMs >= CREDENTIAL_IN_USE_MS) this.#inUse.delete(id);
+      else if (nowMs - entry.readAtMs >= CREDENTIAL_REFRESH_MS) this.#lookup(id).catch(() => undefined);
+    }
   }
 
   /** Whether the store should not be asked for this id at the moment. */
@@ -97,8 +129,10 @@ export class CredentialCache<T> {
   /** @param current returns false when the record was changed during the lookup, which may have read the old one */
   async #load(id: string, current: () => boolean): Promise<T | undefined> {
     const requestedAtMs = this.#clock.monotonicMs();
+    const before = this.#inUse.has(id) ? this.#known.get(id) : undefined;
+    const isVerified = before !== undefined && requestedAtMs - before.readAtMs < CREDENTIAL_STALE_MS;
     try {
-      const value = await this.#read(id, LOOKUP_MS_MAX);
+      const value = await this.#read(id, LOOKUP_MS_MAX, isVerified ? before.value : undefined);
       if (current()) this.#remember(id, value, requestedAtMs);
       return value;
     } catch (cause) {
@@ -118,7 +152,13 @@ export class CredentialCache<T> {
       this.#unknown.set(id, readAtMs + CREDENTIAL_FRESH_MS);
       return;
     }
-    this.#known.set(id, { value, readAtMs, retryAtMs: 0 });
+    this.#known.set(id, {
+      value,
+      readAtMs,
+      retryAtMs: 0,
+      usedAtMs: this.#known.get(id)?.usedAtMs ?? readAtMs,
+    });
+    this.#inUse.add(id);
     this.#unknown.delete(id);
   }
 }

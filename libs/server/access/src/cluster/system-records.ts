@@ -15,12 +15,10 @@ const text = new TextDecoder('utf-8', { fatal: true });
  */
 export const LOOKUPS_MAX = 4096;
 
-export interface SystemRecord {
+export interface SystemRecord<Json = unknown> {
   readonly key: string;
-  readonly json: unknown;
+  readonly json: Json;
   readonly revision: number;
-  /** `recall` has read it from one replica, which can be arbitrarily old. */
-  readonly isUnconfirmed?: true;
 }
 
 /** The condition for a record: it is absent, or has this revision. */
@@ -61,7 +59,7 @@ export class SystemRecords {
   readonly #needsMajority: boolean;
   #withoutQuorumUntilMs = 0;
 
-  /** @param options.needsMajority {@link recall} fails without a majority of the nodes */
+  /** @param options.needsMajority {@link recall} and {@link verify} fail without a majority of the nodes */
   constructor(client: Pick<DirectClient, 'execute'>, { needsMajority = false } = {}) {
     this.#client = client;
     this.#needsMajority = needsMajority;
@@ -78,16 +76,33 @@ export class SystemRecords {
   }
 
   /**
-   * For tokens, which leaderless keyspaces need at any time: a strong read, or what one node has while no majority
-   * answers. That node lacks every change since it was cut off, however long ago.
+   * A strong read, or what one node has while no majority answers. That node lacks every change since it was cut off, however long ago,
+   * so this is not for credentials that can be revoked.
    *
-   * @param options.confirmsAbsence only a majority can say that there is no record: a node that has just started can lack it
    * @throws HoldfastError
    */
-  async recall(
+  recall(key: string, deadlineMs?: number): Promise<SystemRecord | undefined> {
+    return this.#getOr(key, deadlineMs, () => this.peek(key, deadlineMs));
+  }
+
+  /**
+   * A strong read of a credential. While no majority answers, one node can only add later changes to what a majority has confirmed.
+   *
+   * @param verified the result of an earlier call, if it may stay in use without a majority
+   * @throws HoldfastError
+   */
+  verify(key: string, deadlineMs: number, verified?: SystemRecord): Promise<SystemRecord | undefined> {
+    if (verified === undefined) return this.get(key, deadlineMs);
+    return this.#getOr(key, deadlineMs, async () => {
+      const found = await this.peek(key, deadlineMs);
+      return found !== undefined && found.revision > verified.revision ? found : verified;
+    });
+  }
+
+  async #getOr(
     key: string,
-    deadlineMs?: number,
-    { confirmsAbsence = false } = {},
+    deadlineMs: number | undefined,
+    withoutMajority: () => Promise<SystemRecord | undefined>,
   ): Promise<SystemRecord | undefined> {
     if (this.#needsMajority) return this.get(key, deadlineMs);
     if (performance.now() >= this.#withoutQuorumUntilMs) {
@@ -98,9 +113,7 @@ export class SystemRecords {
         this.#withoutQuorumUntilMs = performance.now() + WITHOUT_QUORUM_MS;
       }
     }
-    const record = await this.peek(key, deadlineMs);
-    if (record === undefined && confirmsAbsence) return this.get(key, deadlineMs);
-    return record && { ...record, isUnconfirmed: true };
+    return withoutMajority();
   }
 
   async #read(

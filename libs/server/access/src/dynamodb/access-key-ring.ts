@@ -5,7 +5,7 @@ import type { ApiKeyRing } from '../api-keys/api-key-ring.ts';
 import type { RootKey, TokenSource } from '../authenticator.ts';
 import { CredentialCache } from '../cluster/credential-cache.ts';
 import { EndedTokens } from '../cluster/ended-tokens.ts';
-import type { SystemRecords } from '../cluster/system-records.ts';
+import type { SystemRecord, SystemRecords } from '../cluster/system-records.ts';
 import type { Caller } from '../grants/caller.ts';
 import type { WrappingKeys } from '../secrets/wrapping-keys.ts';
 import {
@@ -20,7 +20,7 @@ import {
 const INTERNAL_TOKEN = /^hfd_(HF[0-9A-F]{38})_/;
 
 export interface AccessKeyRingParts {
-  readonly records: Pick<SystemRecords, 'recall'>;
+  readonly records: Pick<SystemRecords, 'verify'>;
   readonly wrappingKeys: WrappingKeys;
   readonly apiKeys: Pick<ApiKeyRing, 'findCaller' | 'uses'>;
   readonly rootKey: Pick<RootKey, 'find'>;
@@ -36,6 +36,7 @@ export interface AccessKey {
 }
 
 interface Entry {
+  readonly stored: SystemRecord;
   readonly record: CredentialRecord;
   readonly secrets: Secrets;
   readonly token: string;
@@ -82,6 +83,11 @@ export class AccessKeyRing implements TokenSource {
     return json === undefined ? undefined : (JSON.parse(json) as Secrets);
   }
 
+  /** See `CredentialCache.refresh`. */
+  refresh(): void {
+    this.#cache.refresh();
+  }
+
   /** This process has revoked the credential. */
   noteRevocation(id: string): void {
     this.#revoked.set(id, true);
@@ -98,18 +104,17 @@ export class AccessKeyRing implements TokenSource {
     return caller;
   }
 
-  async #read(id: string, deadlineMs: number): Promise<Entry | undefined> {
-    const found = await this.#parts.records.recall(toRecordKey(id), deadlineMs, { confirmsAbsence: true });
-    // Only a majority can undo a revocation that this process has seen, which a restore does.
-    if (found === undefined || (found.isUnconfirmed === true && this.#revoked.get(id) === true))
-      return undefined;
-    const record = parseRecord(found.json);
+  async #read(id: string, deadlineMs: number, verified: Entry | undefined): Promise<Entry | undefined> {
+    if (this.#revoked.get(id) === true) return undefined;
+    const stored = await this.#parts.records.verify(toRecordKey(id), deadlineMs, verified?.stored);
+    if (stored === undefined) return undefined;
+    const record = parseRecord(stored.json);
     const isReplaced = record.id !== id;
     if (isReplaced ? this.#cache.peek(id) !== undefined : record.revokedAtMs !== undefined)
       this.#revoked.set(id, true);
     const secrets = isReplaced ? undefined : this.unwrap(record);
     const token = `hfd_${id}_${this.#processSecret}`;
-    return secrets && { record, secrets, token, digest: digestToken(token) };
+    return secrets && { stored, record, secrets, token, digest: digestToken(token) };
   }
 }
 

@@ -22,19 +22,16 @@ const [ada, bob, administrator] = [
 let nowMs = 0;
 let revision = 0;
 let stored: Map<string, SystemRecord>;
-/** What a replica has while no majority answers. */
+/** What the cluster has after a recovery from an outdated node. */
 let stale: Map<string, SystemRecord> | undefined;
 /** API keys by id, and JWTs by their text. */
 let issuers: Map<string, Caller>;
 let gateway: DynamoDbCredentials;
 const rootKey = new RootKey();
 
-const records: Pick<SystemRecords, 'recall' | 'get' | 'put' | 'list'> = {
+const records: Pick<SystemRecords, 'verify' | 'get' | 'put' | 'list'> = {
   get: async (key) => stored.get(key),
-  async recall(key) {
-    const old = stale?.get(key);
-    return old === undefined ? stored.get(key) : { ...old, isUnconfirmed: true };
-  },
+  verify: async (key) => (stale ?? stored).get(key),
   async put(key, json, options) {
     if (options?.expect !== (stored.get(key)?.revision ?? 'absent'))
       throw new HoldfastError('HF_PRECONDITION_FAILED');
@@ -116,7 +113,7 @@ it('is managed only by its owner and by administrators, and issued by no tempora
   expect(await gateway.of(session).revoke(id)).toMatchObject({ state: 'revoked' });
 });
 
-it('is refused by all gateways after its revocation, also when a replica has missed that', async () => {
+it('is refused by all gateways after its revocation, also when the cluster has lost that', async () => {
   const [{ id }, other] = [await issue(ada), startGateway()];
   const identifyAtBoth = () => Promise.all([identify(id), identify(id, other)]);
   expect(await identifyAtBoth()).toEqual(['ada0', 'ada0']);

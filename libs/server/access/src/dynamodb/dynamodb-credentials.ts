@@ -52,7 +52,7 @@ export interface CallerCredentials {
 }
 
 interface Parts extends AccessKeyRingParts {
-  readonly records: Pick<SystemRecords, 'recall' | 'get' | 'put' | 'list'>;
+  readonly records: Pick<SystemRecords, 'verify' | 'get' | 'put' | 'list'>;
 }
 
 interface Stored {

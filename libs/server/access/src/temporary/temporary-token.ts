@@ -48,6 +48,11 @@ export function temporaryTokenId(token: string): string | undefined {
   return TOKEN.exec(token)?.[1];
 }
 
+/** The digest of a token covers its prefix, so a session cannot pass for another token. */
+export function isSessionToken(token: string): boolean {
+  return token.startsWith('hfs_');
+}
+
 export function newTemporaryToken(isSession = false): { readonly id: string; readonly token: string } {
   const id = randomBytes(ID_BYTES).toString('hex');
   return {

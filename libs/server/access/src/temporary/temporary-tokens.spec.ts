@@ -14,7 +14,7 @@ const KEY_ID = '0123456789abcdef';
 const NOW_MS = 1_900_000_000_000;
 
 let nowMs = NOW_MS;
-const clock = { wallMs: () => nowMs };
+const clock = { wallMs: () => nowMs, monotonicMs: () => nowMs };
 /** The system keyspace, which all gateways share. */
 const stored = new Map<string, unknown>();
 /** Of the keyspace when the token is made, and of tokens. */
@@ -25,6 +25,8 @@ const records = {
     const json = stored.get(key);
     return Promise.resolve(json === undefined ? undefined : { key, json, revision: 1 });
   },
+  recall: (key: string): Promise<SystemRecord | undefined> => records.get(key),
+  verify: (key: string): Promise<SystemRecord | undefined> => records.get(key),
   put(key: string, json: unknown, _options: PutOptions): Promise<number> {
     stored.set(key, JSON.parse(JSON.stringify(json)));
     return Promise.resolve(stored.size);

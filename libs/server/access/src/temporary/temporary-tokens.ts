@@ -8,10 +8,12 @@ import type { CertificateGrants } from '../certificates/certificate-grants.ts';
 import { boundGrants } from '../grants/bound-grants.ts';
 import { Caller } from '../grants/caller.ts';
 import { CERTIFICATE_PREFIX, toGrant, type StoredGrant } from '../grants/principal.ts';
+import { CREDENTIAL_FRESH_MS, CredentialCache } from '../cluster/credential-cache.ts';
 import { EndedTokens } from '../cluster/ended-tokens.ts';
-import { LOOKUPS_MAX, type SystemRecords } from '../cluster/system-records.ts';
+import { LOOKUPS_MAX, type SystemRecord, type SystemRecords } from '../cluster/system-records.ts';
 import { CreationRates } from '../usage/creation-rates.ts';
 import {
+  isSessionToken,
   newTemporaryToken,
   type newTokenSchema,
   rootProof,
@@ -23,19 +25,16 @@ import {
 const PREFIX = 'token/';
 /** Begins the id and the tenant of a person who has signed in with OpenID Connect. */
 const SESSION_PREFIX = 'oidc:';
-/** The record of a session is read again after this time, so that signing out reaches every process. In milliseconds. */
-const SESSION_CACHE_MS = 5000;
 /** Longest wait for the store, in milliseconds. */
 const LOOKUP_MS_MAX = 1000;
 /** Most cached tokens. */
 const KNOWN_MAX = 20_000;
 
 interface Entry {
+  readonly stored: SystemRecord;
   readonly record: TokenRecord;
   readonly digest: TokenDigest;
   readonly caller: Caller;
-  /** When the record was read, by the wall clock. */
-  readonly readAtMs: number;
 }
 
 export interface IssuedToken {
@@ -44,31 +43,36 @@ export interface IssuedToken {
 }
 
 export interface TemporaryTokensParts {
-  readonly records: Pick<SystemRecords, 'get' | 'put' | 'change'>;
+  readonly records: Pick<SystemRecords, 'get' | 'recall' | 'verify' | 'put' | 'change'>;
   readonly keys: Pick<ApiKeyRing, 'findCaller'>;
   readonly rootKey: Pick<RootKey, 'keys' | 'findKey'>;
   readonly certificates?: Pick<CertificateGrants, 'holds'>;
-  readonly clock: Pick<Clock, 'wallMs'>;
+  readonly clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
 }
 
 /**
  * Tokens with a short validity and a part of their creator's rights. They are records of the system keyspace, so all
  * gateways accept them. A record is read once, but the API key of its creator is checked for every request.
  *
- * A session is such a token without a creator: it has the rights that the operator has given to a person's groups.
+ * A session is such a token without a creator: it has the rights that the operator has given to a person's groups. Signing out
+ * deletes its record, so that is verified like the record of an API key.
  */
 export class TemporaryTokens implements TokenSource {
   readonly #parts: TemporaryTokensParts;
   readonly #known = new LruMap<string, Entry>(KNOWN_MAX);
-  /** Sessions that this process has closed, and tokens whose record it has read once and missed later. */
-  readonly #ended = new EndedTokens<'closed' | 'missing'>();
-  /** Other ids without a record. Separate, so that guessed ids do not displace the former. */
-  readonly #unknown = new EndedTokens<'missing'>();
+  readonly #sessions: CredentialCache<Entry>;
+  readonly #closed = new EndedTokens<true>();
   readonly #rates = new CreationRates('temporary tokens');
   readonly #lookups = new Map<string, Promise<Entry | undefined>>();
 
   constructor(parts: TemporaryTokensParts) {
     this.#parts = parts;
+    this.#sessions = new CredentialCache(
+      'sessions',
+      parts.clock,
+      (...request) => this.#readSession(...request),
+      CREDENTIAL_FRESH_MS,
+    );
   }
 
   /**
@@ -130,13 +134,13 @@ export class TemporaryTokens implements TokenSource {
    */
   async closeSession(token: string): Promise<void> {
     const id = temporaryTokenId(token);
-    const entry = id === undefined ? undefined : await this.#lookup(id);
-    if (id === undefined || entry === undefined || !isSession(entry.record)) {
+    const entry = id === undefined ? undefined : await this.#sessions.get(id);
+    if (id === undefined || entry === undefined) {
       throw new HoldfastError('HF_BAD_REQUEST', { detail: 'the token does not belong to a session' });
     }
     await this.#parts.records.change({ checks: [], steps: [{ key: PREFIX + id }] });
-    this.#ended.set(id, 'closed');
-    this.#known.delete(id);
+    this.#closed.set(id, true);
+    this.#sessions.forget(id);
   }
 
   async #issue(rights: Omit<TokenRecord, 'digest' | 'rootProof'>, rootKey?: string): Promise<IssuedToken> {
@@ -158,21 +162,21 @@ export class TemporaryTokens implements TokenSource {
   find(token: string, digest: TokenDigest): Caller | undefined | Promise<Caller | undefined> {
     const id = temporaryTokenId(token);
     if (id === undefined) return undefined;
-    const known = this.#known.get(id);
-    return known === undefined || this.#isStale(known)
-      ? this.#lookup(id).then((found) => this.#admit(id, found, digest))
-      : this.#admit(id, known, digest);
+    const entry = isSessionToken(token) ? this.#sessions.get(id) : (this.#known.get(id) ?? this.#lookup(id));
+    return entry instanceof Promise
+      ? entry.then((found) => this.#admit(id, found, digest))
+      : this.#admit(id, entry, digest);
   }
 
   /** The caller of a session by its public id; undefined when it has ended. @throws HoldfastError if that is unknown now */
   async findSession(id: string): Promise<Caller | undefined> {
-    const known = this.#known.get(id);
-    const entry = known === undefined || this.#isStale(known) ? await this.#lookup(id) : known;
+    const entry = await this.#sessions.get(id);
     return entry && this.#admit(id, entry, entry.digest);
   }
 
-  #isStale({ record, readAtMs }: Entry): boolean {
-    return isSession(record) && Math.abs(this.#parts.clock.wallMs() - readAtMs) >= SESSION_CACHE_MS;
+  /** See `CredentialCache.refresh`. */
+  refresh(): void {
+    this.#sessions.refresh();
   }
 
   #admit(
@@ -215,35 +219,32 @@ export class TemporaryTokens implements TokenSource {
   }
 
   async #read(id: string): Promise<Entry | undefined> {
-    const readAtMs = this.#parts.clock.wallMs();
-    let found: Awaited<ReturnType<SystemRecords['get']>>;
-    try {
-      found = await this.#parts.records.get(PREFIX + id, LOOKUP_MS_MAX);
-    } catch (cause) {
+    const stored = await this.#parts.records.recall(PREFIX + id, LOOKUP_MS_MAX).catch((cause: unknown) => {
       const detail = 'tokens cannot be read at the moment';
       throw new HoldfastError('HF_UNAVAILABLE', { detail, outcome: 'not_applied', cause });
-    }
-    const end = this.#ended.get(id) ?? this.#unknown.get(id);
-    // A read that began before the session was closed can still find it.
-    if (end === 'closed') return undefined;
-    if (found === undefined) {
-      (this.#known.get(id) === undefined ? this.#unknown : this.#ended).set(id, 'missing');
-      this.#known.delete(id);
-      return undefined;
-    }
-    // A record is missing after its removal, or at a replica that has not received it yet. Only a majority can tell which.
-    if (end !== undefined && found.isUnconfirmed === true) return undefined;
-    const { success, data: record, error } = tokenRecordSchema.safeParse(found.json);
-    if (!success) throw new HoldfastError('HF_CORRUPTION', { detail: 'not a token', cause: error });
-    const entry = {
-      record,
-      digest: Buffer.from(record.digest, 'hex'),
-      caller: toCaller(id, record),
-      readAtMs,
-    };
-    this.#known.set(id, entry);
+    });
+    const entry = stored && toEntry(id, stored);
+    if (entry !== undefined) this.#known.set(id, entry);
     return entry;
   }
+
+  async #readSession(
+    id: string,
+    deadlineMs: number,
+    verified: Entry | undefined,
+  ): Promise<Entry | undefined> {
+    if (this.#closed.get(id) === true) return undefined;
+    const stored = await this.#parts.records.verify(PREFIX + id, deadlineMs, verified?.stored);
+    if (stored === undefined && this.#sessions.peek(id) !== undefined) this.#closed.set(id, true);
+    const entry = stored && toEntry(id, stored);
+    return entry !== undefined && isSession(entry.record) ? entry : undefined;
+  }
+}
+
+function toEntry(id: string, stored: SystemRecord): Entry {
+  const { success, data: record, error } = tokenRecordSchema.safeParse(stored.json);
+  if (!success) throw new HoldfastError('HF_CORRUPTION', { detail: 'not a token', cause: error });
+  return { stored, record, digest: Buffer.from(record.digest, 'hex'), caller: toCaller(id, record) };
 }
 
 function isSession({ parent }: Pick<TokenRecord, 'parent'>): boolean {

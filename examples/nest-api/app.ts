@@ -4,7 +4,7 @@
  *
  * ```
  * npm install keyv @nestjs/cache-manager @nestjs/throttler …
- * HOLDFAST_URL=holdfast://127.0.0.1:7711,127.0.0.1:7712 node main.js
+ * HOLDFAST_URL=holdfast://127.0.0.1:7711,127.0.0.1:7712 HOLDFAST_TOKEN_FILE=.holdfast/development-key node main.js
  * ```
  */
 import 'reflect-metadata';

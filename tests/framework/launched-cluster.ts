@@ -17,7 +17,7 @@ import { DELETE_RANGE_KEYS_MAX, isInternalKeyspace, OpKind } from '@holdfast/wir
 import { afterAll } from 'vitest';
 import type { ClientOver, GatewayCluster, Settings, Way } from './gateway-cluster.ts';
 import { Http } from './http.ts';
-import { connectToGateway, connectToNodes } from './patient-client.ts';
+import { connectToGateway, connectToNodes, LAUNCHED_KEY } from './patient-client.ts';
 import { ProcessCluster } from './process-cluster.ts';
 import {
   BUNDLES,
@@ -71,6 +71,7 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
       ports: isSingle ? { ...ports, nodes: ports.nodes.slice(0, 1) } : ports,
       isSingle,
       sharedSettings,
+      rootKey: LAUNCHED_KEY,
       gatewaySettings,
       nodeSettings: { ...SEVERAL_RANGES, ...options.nodeSettings },
       onLine: (name, line) => lines.push(`${name} | ${line}`),
@@ -156,7 +157,7 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
   addGateway(settings: Settings = {}, port?: number, build?: string): Promise<RunningApp> {
     return this.#added.startApp(
       'gateway',
-      { ...this.#appSettings, HOLDFAST_WRAPPING_KEY_FILE: this.#cluster.wrappingKeyFile, ...settings },
+      { ...this.appSettings, HOLDFAST_WRAPPING_KEY_FILE: this.#cluster.wrappingKeyFile, ...settings },
       port,
       build,
     );
@@ -164,7 +165,7 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
 
   /** Starts one more admin process. */
   addAdmin(settings: Settings = {}): Promise<RunningApp> {
-    return this.#added.startApp('admin', { ...this.#appSettings, ...settings });
+    return this.#added.startApp('admin', { ...this.appSettings, ...settings });
   }
 
   /**
@@ -177,8 +178,18 @@ export class LaunchedCluster extends ProcessCluster implements GatewayCluster {
     return (this.#onlyAdmin = await this.addAdmin(settings));
   }
 
-  get #appSettings(): Settings {
-    return { HOLDFAST_SEEDS: this.addresses.join(), HOLDFAST_ROOT_KEY: this.rootKey };
+  /** What a further gateway or admin app needs. */
+  get appSettings(): Settings {
+    return {
+      HOLDFAST_SEEDS: this.addresses.join(),
+      HOLDFAST_ROOT_KEY: this.rootKey,
+      HOLDFAST_NODE_TOKEN: this.#cluster.nodeToken,
+    };
+  }
+
+  /** The environment in which the command and the client library connect to the data nodes. */
+  get nodesEnvironment(): Settings {
+    return { HOLDFAST_URL: this.nodesUrl, HOLDFAST_TOKEN: this.rootKey };
   }
 
   /** Sends a request with the root key to the process at this URL. @throws Error for any status but 2xx. */

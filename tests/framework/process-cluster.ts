@@ -1,6 +1,7 @@
 import type { DirectClient } from '@holdfast/client/direct';
 import { open } from '@holdfast/client/node';
 import { asDirect, type TestClientOptions } from '@holdfast/sim';
+import { LAUNCHED_KEY } from './patient-client.ts';
 import { RealTimeCluster } from './real-time-cluster.ts';
 
 /** Data nodes in real processes, which the caller starts and ends. */
@@ -14,6 +15,6 @@ export class ProcessCluster extends RealTimeCluster {
   }
 
   newClient(options: TestClientOptions = {}): DirectClient {
-    return asDirect(this.own(open(this.nodesUrl, options)));
+    return asDirect(this.own(open(this.nodesUrl, { token: LAUNCHED_KEY, ...options })));
   }
 }

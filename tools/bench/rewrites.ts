@@ -97,6 +97,7 @@ await withCluster(async (cluster) => {
   const nodes = cluster.names.filter((name) => name.startsWith('node-'));
   // The rows are written past the gateway, which takes less time.
   await using direct = await connect(`holdfast://127.0.0.1:${cluster.ports.nodes[0].tcp}`, {
+    token: cluster.nodeToken,
     deadlineMs: 30_000,
   });
   for (const side of SIDES) await prepare(direct, side);

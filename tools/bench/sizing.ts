@@ -27,7 +27,7 @@ console.log(
 );
 console.log('| --- | --- | --- | --- | --- |');
 await withCluster(async (cluster) => {
-  await using db = await connect(nodesUrl(cluster.ports.nodes));
+  await using db = await connect(nodesUrl(cluster.ports.nodes), { token: cluster.nodeToken });
   const keyspace = db.keyspace<string>('default');
   const nodes = cluster.ports.nodes.map(({ id }) => nodeName(id));
   const pids = nodes.map((name) => cluster.getPid(name) ?? 0);

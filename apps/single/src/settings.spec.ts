@@ -25,6 +25,17 @@ it('gives the three parts one cluster, one key and ports of their own, which a r
   expect(readSingleSettings(directory, { HOLDFAST_PORT_BASE: '9000' })).toEqual(settings);
 });
 
+it('protects its node with the development key, unless it has another token', () => {
+  const { node, gateway, admin } = readSingleSettings(directory, {});
+  expect([node.nodeToken, gateway.nodeToken, admin.nodeToken]).toEqual(Array(3).fill(gateway.rootKey));
+  writeNodeData();
+  const [key, token] = ['k'.repeat(40), 't'.repeat(16)];
+  const readTokens = (environment: Record<string, string>) =>
+    readSingleSettings(directory, environment).node.nodeToken;
+  expect(readTokens({ HOLDFAST_ROOT_KEY: `${key} ${key},` })).toEqual([...gateway.rootKey!, key]);
+  expect(readTokens({ HOLDFAST_NODE_TOKEN: token })).toEqual([token]);
+});
+
 it('uses a configured address for the node and for its clients', () => {
   const { node, gateway, admin } = readSingleSettings(directory, { HOLDFAST_ADDRESS: '10.0.0.1:7711' });
   expect([node.members[0].value, ...gateway.seeds, ...admin.seeds]).toEqual(Array(3).fill('10.0.0.1:7711'));
@@ -37,15 +48,15 @@ it('reaches its own HTTP ports on the configured host', () => {
   expect(admin.nodes).toEqual([{ id: 1, value: 'http://10.0.0.1:7721' }]);
 });
 
-it('generates no key when a file has one, or in production', () => {
+it('takes its root key from a file, and generates no key in production', () => {
   const key = 'k'.repeat(40);
   const file = join(directory, 'key');
   writeFileSync(file, key);
   expect(
     JSON.stringify(readSingleSettings(directory, { HOLDFAST_ROOT_KEY_FILE: file }).gateway.rootKey),
   ).toContain(key);
-  writeNodeData();
   const production = {
+    HOLDFAST_DATA_DIR: 'production',
     HOLDFAST_ENV: 'production',
     HOLDFAST_WRAPPING_KEY: '1'.repeat(64),
     HOLDFAST_NODE_TOKEN: key,
@@ -55,7 +66,7 @@ it('generates no key when a file has one, or in production', () => {
     'HOLDFAST_WRAPPING_KEY',
   );
   expect(readSingleSettings(directory, production).gateway.rootKey).toBeUndefined();
-  expect(existsSync(join(directory, '.holdfast', 'development-key'))).toBe(false);
+  expect(existsSync(join(directory, 'production', 'development-key'))).toBe(false);
 });
 
 it.each(['HOLDFAST_HTTP_PORT', 'HOLDFAST_SEEDS', 'HOLDFAST_CLUSTER_ID_FILE'])('rejects %s', (name) => {

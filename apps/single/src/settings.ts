@@ -11,6 +11,7 @@ import {
   listProcesses,
   readClusterId,
   readDevelopmentKey,
+  readNodeTokens,
   readPorts,
   resolveDataDirectory,
   SINGLE_DIRECTORY,
@@ -43,7 +44,8 @@ export interface SingleSettings extends LogSettings {
 
 /**
  * The settings of the three parts: those that `holdfast start` gives a cluster of one node, unless the environment has others.
- * Creates the data directory with the id of the cluster and, outside of production, a root key and a wrapping key.
+ * Creates the data directory with the id of the cluster and, outside of production, a wrapping key and a development key, which
+ * is the default of the root key and of the node token.
  *
  * @throws SettingsError; Error when the data directory belongs to three local nodes, or has lost the data of its node
  */
@@ -74,12 +76,16 @@ export function readSingleSettings(workingDirectory: string, environment: Enviro
   const wrappingKeyFile = generates('HOLDFAST_WRAPPING_KEY')
     ? ensureWrappingKeyFile(dataDirectory)
     : undefined;
+  const nodeTokens = generates('HOLDFAST_NODE_TOKEN')
+    ? readNodeTokens(dataDirectory, environment['HOLDFAST_ROOT_KEY'])
+    : undefined;
   const readParts = (clusterId: string): Pick<SingleSettings, 'node' | 'gateway' | 'admin'> => {
     const specs = listProcesses({
       root: workingDirectory,
       dataDirectory,
       clusterId,
       rootKey,
+      nodeTokens,
       wrappingKeyFile,
       ports,
       logLevel: 'info',

@@ -27,7 +27,7 @@ describe('single sign-on, in a browser', skipIf(CHROMIUM === undefined, 'needs C
     await cluster.replace('admin', BUNDLES, { ...provider.settings, ...grants, ...metrics });
     await cluster.replace('node-3', BUNDLES, metrics);
     await cluster.http.put(KEY, 'confidential-value');
-    await using db = await connect(cluster.nodesUrl, { deadlineMs: WAIT_MS_MAX });
+    await using db = await connect(cluster.nodesUrl, { token: cluster.rootKey, deadlineMs: WAIT_MS_MAX });
     await db.cluster.split('default', KEY);
     browser = await openBrowser();
   });

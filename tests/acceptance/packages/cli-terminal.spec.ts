@@ -42,7 +42,7 @@ async function inTerminal(
   input = '',
 ): Promise<{ readonly output: string; readonly screen: readonly string[] }> {
   const holdfast = `'${process.execPath}' --disable-warning=ExperimentalWarning '${join(ROOT, 'apps/cli/bin/holdfast.js')}'`;
-  const env = { PATH: process.env['PATH'], HOME: folder, TERM: 'xterm', HOLDFAST_URL: cluster.nodesUrl };
+  const env = { PATH: process.env['PATH'], HOME: folder, TERM: 'xterm', ...cluster.nodesEnvironment };
   const script = spawn('script', ['-qc', `stty cols 200 rows 50; ${holdfast} ${line}`, '/dev/null'], {
     cwd: folder,
     env,
@@ -55,7 +55,7 @@ async function inTerminal(
 }
 
 describe('in a terminal', skipIf(!hasScript, 'needs script of util-linux'), () => {
-  const holdfast = (...args: string[]) => command(args, { HOLDFAST_URL: cluster.nodesUrl });
+  const holdfast = (...args: string[]) => command(args, cluster.nodesEnvironment);
   beforeAll(async () => {
     cluster = await sharedProcess();
     await holdfast('keyspace', 'create', 'terminal');

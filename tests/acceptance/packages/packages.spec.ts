@@ -125,7 +125,7 @@ it('runs the gateway as a function, as its guide shows', async () => {
   const [example] = await findExamples('docs/guide/serverless.md');
   const key = 'root-key-of-this-test-0123456789abcdef';
   const settings = {
-    HOLDFAST_SEEDS: cluster.addresses.join(),
+    ...cluster.appSettings,
     HOLDFAST_ROOT_KEY: key,
     HOLDFAST_LOG_LEVEL: 'error',
   };
@@ -142,7 +142,7 @@ it('runs the gateway as a function, as its guide shows', async () => {
 it('connects to what the environment names', async () => {
   const program = `
     import { connect } from '@holdfast/client/node';
-    process.env.HOLDFAST_URL = '${cluster.nodesUrl}';
+    Object.assign(process.env, ${JSON.stringify(cluster.nodesEnvironment)});
     const db = await connect();
     console.log((await db.keyspace('default').increment('environment')).value);
     await db.close();

@@ -13,7 +13,9 @@ let npm: NpmStart;
 beforeAll(async () => {
   npm = await NpmStart.ready();
   // A new cluster can be ready before it has recorded the ids of its disks, without which it cannot notice the loss of one.
-  await using db = await connectToNodes(`holdfast://127.0.0.1:${npm.environment['HOLDFAST_NODE_1_PORT']}`);
+  await using db = await connectToNodes(`holdfast://127.0.0.1:${npm.environment['HOLDFAST_NODE_1_PORT']}`, {
+    token: npm.rootKey,
+  });
   await until('the disks are recorded', WAIT_MS_MAX, async () => {
     const { value } = await db.execute({
       kind: OpKind.get,

@@ -12,7 +12,7 @@ let handle: Handler;
 beforeAll(async () => {
   cluster = await sharedProcess();
   handle = await createHandler({
-    HOLDFAST_SEEDS: cluster.addresses.join(','),
+    ...cluster.appSettings,
     HOLDFAST_ROOT_KEY: ROOT_KEY,
     HOLDFAST_LOG_LEVEL: 'error',
   });

@@ -46,7 +46,7 @@ const { default: keyvTestSuite, keyvIteratorTests } = (await import(
   join(folder, 'node_modules', SUITE, 'dist', 'index.js')
 )) as Suite & { readonly default: Suite['keyvTestSuite'] };
 const store = (): HoldfastStore => {
-  const made = new HoldfastStore(cluster.nodesUrl);
+  const made = new HoldfastStore(cluster.nodesUrl, { token: cluster.rootKey });
   stores.push(made);
   return made;
 };

@@ -75,7 +75,7 @@ describe.each(VERSIONS)('Node %s', (version) => {
   });
 
   it('runs the client, over TCP and over HTTP', async () => {
-    const overTcp = await stranger.run('tcp.js', clientProgram(cluster.nodesUrl, ''), node);
+    const overTcp = await stranger.run('tcp.js', clientProgram(cluster.nodesUrl, cluster.rootKey), node);
     expect(overTcp).toEqual({ stdout: CLIENT_OUTPUT, stderr: '' });
     const overHttp = await stranger.run('http.js', clientProgram(gateway.url, TOKEN), node);
     expect(overHttp).toEqual({ stdout: CLIENT_OUTPUT, stderr: '' });
@@ -84,7 +84,7 @@ describe.each(VERSIONS)('Node %s', (version) => {
   it('runs the blocking client', async () => {
     const code = `
       import { connectSync } from '@holdfast/client/sync';
-      const db = connectSync('${cluster.nodesUrl}');
+      const db = connectSync('${cluster.nodesUrl}', { token: '${cluster.rootKey}' });
       db.keyspace('default').set('blocking', 5);
       console.log(db.keyspace('default').get('blocking').value);
       db.close();
@@ -128,7 +128,7 @@ describe.each(VERSIONS)('Node %s', (version) => {
       import { Keyv } from 'keyv';
       import { createStorage } from 'unstorage';
 
-      const app = await NestFactory.createApplicationContext(HoldfastModule.forRoot({ url: '${cluster.nodesUrl}' }), { logger: false });
+      const app = await NestFactory.createApplicationContext(HoldfastModule.forRoot({ url: '${cluster.nodesUrl}', token: '${cluster.rootKey}' }), { logger: false });
       const client = app.get(Client);
       const cache = new Keyv({ store: new HoldfastStore(undefined, { client }) });
       await cache.set('a', 1);

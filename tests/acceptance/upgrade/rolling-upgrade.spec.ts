@@ -43,7 +43,7 @@ describe(`rolling upgrade from ${LATEST_RELEASE.version} to the checkout`, () =>
     [sparePort] = await freePorts(1);
     ({ child: spare } = await cluster.addGateway({}, sparePort, earlier));
     http = new Http(cluster.gatewayUrl, cluster.rootKey);
-    db = await connect(cluster.nodesUrl);
+    db = await connect(cluster.nodesUrl, { token: cluster.rootKey });
     // Each request is sent once, to the gateway that a balancer would choose.
     const balanced = { request: (...request: Parameters<Http['request']>) => http.request(...request) };
     requests = await Load.start(cluster.nodesUrl, { http: balanced, deadlineMs: DEADLINE_MS });

@@ -20,7 +20,7 @@ describe.each(WAYS)('Keyv over %s', (way) => {
   const prefix = `keyv-${way.slice(0, 4)}/`;
   const cacheOf = (namespace?: string, options = {}): Keyv =>
     new Keyv({
-      store: new HoldfastStore(urls[way], { prefix }),
+      store: new HoldfastStore(urls[way], { prefix, token: cluster.rootKey }),
       namespace,
       throwOnErrors: true,
       ...options,
@@ -99,7 +99,9 @@ it('uses the client of the application, and leaves it open', async () => {
 });
 
 it('names the failed operation', async () => {
-  const cache = new Keyv({ store: new HoldfastStore(cluster.nodesUrl, { keyspace: 'missing' }) });
+  const cache = new Keyv({
+    store: new HoldfastStore(cluster.nodesUrl, { keyspace: 'missing', token: cluster.rootKey }),
+  });
   const errors: unknown[] = [];
   cache.on('error', (error) => errors.push(error));
   expect(await cache.get('a')).toBeUndefined();

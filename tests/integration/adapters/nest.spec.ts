@@ -38,7 +38,7 @@ beforeAll(async () => {
 
   @Module({
     imports: [
-      HoldfastModule.forRootAsync({ useFactory: () => ({ url: cluster.nodesUrl }) }),
+      HoldfastModule.forRootAsync({ useFactory: () => ({ url: cluster.nodesUrl, token: cluster.rootKey }) }),
       HoldfastModule.forFeature(['default']),
       TerminusModule.forRoot({ logger: false }),
       ThrottlerModule.forRootAsync({

@@ -23,7 +23,9 @@ describe.each(WAYS)('unstorage over %s', (way) => {
   let storage: Storage;
   beforeAll(() => {
     const url = urls[way];
-    storage = createStorage({ driver: holdfastDriver({ url, prefix: `un-${way.slice(0, 4)}/` }) });
+    storage = createStorage({
+      driver: holdfastDriver({ url, token: cluster.rootKey, prefix: `un-${way.slice(0, 4)}/` }),
+    });
   });
   afterEach(() => storage.clear());
   afterAll(() => storage.dispose());
@@ -109,7 +111,9 @@ describe.each(WAYS)('unstorage over %s', (way) => {
   });
 
   it('prefers the time to live of a call to that of the driver', async ({ onTestFinished }) => {
-    const timed = createStorage({ driver: holdfastDriver({ url: urls[way], prefix: 'timed/', ttl: 7200 }) });
+    const timed = createStorage({
+      driver: holdfastDriver({ url: urls[way], token: cluster.rootKey, prefix: 'timed/', ttl: 7200 }),
+    });
     onTestFinished(() => timed.dispose());
     await timed.setItem('usual', 1);
     await timed.setItem('own', 1, { ttl: 36_000 });

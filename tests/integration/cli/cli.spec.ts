@@ -35,9 +35,7 @@ const overHttp = (): Record<string, string> => ({
   HOLDFAST_URL: cluster.gatewayUrl,
   HOLDFAST_TOKEN: cluster.rootKey,
 });
-const overTcp = (): Record<string, string> => ({
-  HOLDFAST_URL: cluster.nodesUrl,
-});
+const overTcp = (): Record<string, string> => cluster.nodesEnvironment;
 
 describe.each(WAYS)('over %s', (scheme) => {
   const environment = scheme === 'http://' ? overHttp : overTcp;

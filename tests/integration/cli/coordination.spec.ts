@@ -19,7 +19,7 @@ const overHttp = (): Record<string, string> => ({
   HOLDFAST_URL: cluster.gatewayUrl,
   HOLDFAST_TOKEN: cluster.rootKey,
 });
-const overTcp = (): Record<string, string> => ({ HOLDFAST_URL: cluster.nodesUrl });
+const overTcp = (): Record<string, string> => cluster.nodesEnvironment;
 const inspect = (name: string) => db.coordination.inspectLock({ keyspace: 'default', name });
 
 /** Starts `holdfast` as a process, and waits for its first output. */

@@ -373,7 +373,7 @@ it('the list of ranges shows a split and a merge that another client has just ma
     const { ranges } = JSON.parse(body.toString()) as { ranges: { start: { key: string } }[] };
     return ranges.map(({ start }) => start.key);
   };
-  await using db = await connectClient(cluster.nodesUrl, { deadlineMs: WAIT_MS_MAX });
+  await using db = await connectClient(cluster.nodesUrl, { token: cluster.rootKey, deadlineMs: WAIT_MS_MAX });
   await starts();
   await db.cluster.split('default', 'bound');
   expect(await starts()).toContain('bound');

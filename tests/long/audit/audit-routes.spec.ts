@@ -573,7 +573,7 @@ describe('changes', () => {
   it('records the changes, backups and restores of a command that is connected to the nodes', async () => {
     const direct = async (...args: readonly string[]): Promise<void> => {
       const { code, err } = await command(args, {
-        HOLDFAST_URL: cluster.nodesUrl,
+        ...cluster.nodesEnvironment,
         HOLDFAST_TOKEN: '',
         USER: 'ada',
       });

@@ -84,8 +84,10 @@ describe('backups as jobs', () => {
     const place = typeof s3 === 'string' ? directory : s3.place('log');
     const admin = await cluster.replaceAdmin({ HOLDFAST_BACKUP_TO: place, HOLDFAST_BACKUP_LOG: 'true' });
     const backup = async (...args: readonly string[]): Promise<string> => {
-      const program = [join(ROOT, 'apps/cli/bin/holdfast.js'), 'backup', ...args, '--url', cluster.nodesUrl];
-      const { stdout, stderr } = await promisify(execFile)(process.execPath, program);
+      const program = [join(ROOT, 'apps/cli/bin/holdfast.js'), 'backup', ...args];
+      const { stdout, stderr } = await promisify(execFile)(process.execPath, program, {
+        env: cluster.nodesEnvironment,
+      });
       return stdout + stderr;
     };
     try {

@@ -20,12 +20,15 @@ afterAll(() => rmSync(directory, { recursive: true, force: true }));
 
 /** The `holdfast` command with the address of the nodes. */
 function holdfast(cluster: LaunchedCluster, ...args: readonly string[]): ChildProcess {
-  return spawn(process.execPath, [...COMMAND, ...args, '--url', cluster.nodesUrl], { stdio: 'ignore' });
+  return spawn(process.execPath, [...COMMAND, ...args], { env: cluster.nodesEnvironment, stdio: 'ignore' });
 }
 
 async function json(cluster: LaunchedCluster, ...args: readonly string[]): Promise<unknown> {
-  const command = [...COMMAND, ...args, '--url', cluster.nodesUrl, '--json'];
-  const { stdout } = await run(process.execPath, command, { timeout: 2 * WAIT_MS_MAX });
+  const command = [...COMMAND, ...args, '--json'];
+  const { stdout } = await run(process.execPath, command, {
+    env: cluster.nodesEnvironment,
+    timeout: 2 * WAIT_MS_MAX,
+  });
   return JSON.parse(stdout);
 }
 

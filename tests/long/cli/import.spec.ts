@@ -21,7 +21,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 const overHttp = () => ({ HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_TOKEN: cluster.rootKey });
-const overTcp = () => ({ HOLDFAST_URL: cluster.nodesUrl });
+const overTcp = () => cluster.nodesEnvironment;
 const inDays = (days: number): string => new Date(Date.now() + days * DAY_MS).toISOString();
 
 function createFile(name: string, rows: readonly object[]): string {

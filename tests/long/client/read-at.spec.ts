@@ -5,7 +5,7 @@ import { sharedProcess, WAIT_MS_MAX } from '../../framework/launched-cluster.ts'
 
 it('the blocking client and every read route return the state at a time', async () => {
   const { nodesUrl, gatewayUrl, rootKey } = await sharedProcess();
-  using db = connectSync(nodesUrl, { deadlineMs: WAIT_MS_MAX });
+  using db = connectSync(nodesUrl, { token: rootKey, deadlineMs: WAIT_MS_MAX });
   const texts = db.keyspace<string>('default');
   texts.set('a', 'old');
   const at = new Date(wallMsOfRevision(texts.set('b', 'old').revision));

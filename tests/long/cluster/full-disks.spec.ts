@@ -34,7 +34,7 @@ it('answers every strong read and makes a backup while all disks are full, and d
   expect(written).toBeGreaterThan(100);
 
   // Nodes drop old versions now if they have to: a backup fails then, and is made again.
-  await using db = await connectToNodes(cluster.nodesUrl);
+  await using db = await connectToNodes(cluster.nodesUrl, { token: cluster.rootKey });
   const place = mkdtempSync(join(tmpdir(), 'holdfast-backups-'));
   const world = backupWorld(db, openDirectory(place));
   expect((await createBackup(world)).rows).toBeGreaterThanOrEqual(written);

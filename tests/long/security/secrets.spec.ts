@@ -44,8 +44,8 @@ async function send(
   return (await response.json()) as Record<string, string>;
 }
 
-const restore = ({ nodesUrl }: LaunchedCluster) =>
-  command(['backup', 'restore', place, '--backup', backup, '--api-keys'], { HOLDFAST_URL: nodesUrl });
+const restore = ({ nodesEnvironment }: LaunchedCluster) =>
+  command(['backup', 'restore', place, '--backup', backup, '--api-keys'], nodesEnvironment);
 
 /** With the credential that the source has issued. */
 const connectShop = ({ gatewayUrl, rootKey }: LaunchedCluster) =>

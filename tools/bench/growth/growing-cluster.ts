@@ -39,7 +39,11 @@ export class GrowingCluster implements AsyncDisposable {
     process.once('exit', () => [processes, spare].forEach((cluster) => cluster.kill()));
     for (const name of SERVING) processes.spawn(name);
     await processes.ready(WAIT_MS_MAX, SERVING);
-    return new GrowingCluster(processes, spare, await connect(nodesUrl(ports.nodes), { deadlineMs: 60_000 }));
+    return new GrowingCluster(
+      processes,
+      spare,
+      await connect(nodesUrl(ports.nodes), { token: processes.nodeToken, deadlineMs: 60_000 }),
+    );
   }
 
   private constructor(processes: LocalCluster, spare: LocalCluster, db: Client) {

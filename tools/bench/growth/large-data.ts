@@ -20,7 +20,10 @@ export async function growData(cluster: GrowingCluster, gigabytes: number): Prom
   const batches = Math.ceil((gigabytes * 1e9) / VALUE_BYTES / BATCH_ROWS);
   const digests: string[] = [];
   const curve: Curve = {};
-  await using other = await connect(nodesUrl(processes.ports.nodes), { deadlineMs: 60_000 });
+  await using other = await connect(nodesUrl(processes.ports.nodes), {
+    token: processes.nodeToken,
+    deadlineMs: 60_000,
+  });
 
   const step = async (name: string, work: () => Promise<unknown>): Promise<void> => {
     const probe = other.keyspace<number>('default');

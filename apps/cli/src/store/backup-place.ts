@@ -8,6 +8,7 @@ import {
   parsePlace,
   type PlaceAddress,
 } from '@holdfast/backup/node';
+import { isLoopback, parseHost } from '@holdfast/io';
 import { ClusterError } from '../cluster-error.ts';
 import {
   type ConnectionOptions,
@@ -29,8 +30,7 @@ const KEY_FILE_BYTES_MAX = 4096;
 
 /**
  * Opens a cluster and the place of its backups. Rows are read from the nodes in their storage format. With the
- * address of a gateway, the gateway returns the addresses of the nodes, which requires an administrator. The nodes then
- * need the token in `HOLDFAST_CLIENT_TOKEN`.
+ * address of a gateway, the gateway returns the addresses of the nodes, which requires an administrator.
  */
 export function withBackups<T>(
   place: string,
@@ -39,10 +39,7 @@ export function withBackups<T>(
 ): Promise<T> {
   return withPlace(place, async (objects) => {
     const target = resolveTarget(options, process.env);
-    const [url, token] = isGateway(target)
-      ? [await fetchNodes(target), clientToken()]
-      : [target.url, target.token];
-    await using client = await connectToNodes({ ...target, url, token });
+    await using client = await connectToNodes(isGateway(target) ? await findNodes(target) : target);
     return await work(backupWorld(client, objects, readKeys(options.keyFile)));
   });
 }
@@ -85,10 +82,15 @@ function toDamage(error: unknown): unknown {
   return new ClusterError({ status: 500, code: 'HF_CORRUPTION', detail, outcome: 'not_applied' });
 }
 
-async function fetchNodes(gateway: Target): Promise<string> {
+/** The nodes need `HOLDFAST_CLIENT_TOKEN`. Those of a local cluster accept its root key, which is never sent to other machines. */
+async function findNodes(gateway: Target): Promise<Target> {
   await using client = await connectTo(gateway);
   const members = await client.cluster.members();
-  return `holdfast://${members.map(({ address }) => address).join(',')}`;
+  const addresses = members.map(({ address }) => address);
+  const gateways = gateway.url.replace(/^https?:\/\//, '').split(',');
+  const isLocal = [...gateways, ...addresses].every((address) => isLoopback(parseHost(address)));
+  const token = clientToken() ?? (isLocal ? gateway.token : undefined);
+  return { ...gateway, url: `holdfast://${addresses.join(',')}`, token };
 }
 
 function clientToken(): string | undefined {

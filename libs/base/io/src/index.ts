@@ -64,6 +64,7 @@ export {
   type Address,
   type Connection,
   type ConnectionHandler,
+  isLoopback,
   parseHost,
   type Listener,
   type Network,

@@ -6,6 +6,11 @@ export function parseHost(address: Address): string {
   return address.slice(0, address.lastIndexOf(':'));
 }
 
+/** Whether only this machine can reach a host. No name but `localhost` counts, because its address can change. */
+export function isLoopback(host: string): boolean {
+  return /^(?:localhost|127(?:\.\d{1,3}){3}|::1|\[::1\])$/i.test(host);
+}
+
 /** Events of a {@link Connection}. They never come inside a call of `write`, and none follows `onClose`. */
 export interface ConnectionHandler {
   /** The connection is established, also for accepted ones. The first event, once. */

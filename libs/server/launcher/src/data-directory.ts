@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { nodeTokenSetting } from '@holdfast/service';
 
 const CLUSTER_ID_FILE = 'cluster-id';
 const DEVELOPMENT_KEY_FILE = 'development-key';
@@ -72,6 +73,17 @@ export function readDevelopmentKey(dataDirectory: string): string {
   if (!/^[\x21-\x7e]{32,}$/.test(key))
     throw new Error(`${path} does not hold a key (32 or more printable characters)`);
   return key;
+}
+
+/**
+ * The tokens of the data nodes of this cluster: its development key, and the given root keys that have the form of a token. So one
+ * key serves a developer at the gateway and at the nodes, and no other user of the machine has it.
+ *
+ * @param rootKeys separated by white space
+ */
+export function readNodeTokens(dataDirectory: string, rootKeys = ''): readonly string[] {
+  const usable = rootKeys.split(/\s+/).filter((key) => nodeTokenSetting.safeParse(key).success);
+  return [...new Set([readDevelopmentKey(dataDirectory), ...usable])];
 }
 
 /** The path of the file with the wrapping key of this cluster, which is generated at the first start. */

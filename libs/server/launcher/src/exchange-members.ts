@@ -1,4 +1,4 @@
-import { connect } from '@holdfast/client/node';
+import { connect, type ConnectOptions } from '@holdfast/client/node';
 import { nodeId } from '@holdfast/io';
 import { formatNodeAddress, type NodePorts, nodesUrl } from './layout.ts';
 
@@ -10,10 +10,10 @@ import { formatNodeAddress, type NodePorts, nodesUrl } from './layout.ts';
  */
 export async function exchangeMembers(
   nodes: readonly NodePorts[],
-  clusterId: string,
+  access: Pick<ConnectOptions, 'clusterId' | 'token'>,
   timeoutMs: number,
 ): Promise<void> {
-  await using client = await connect(nodesUrl(nodes), { clusterId });
+  await using client = await connect(nodesUrl(nodes), access);
   const { cluster } = client;
   // One that was begun before ends first: two at once are refused.
   await cluster.settled(timeoutMs);

@@ -5,6 +5,7 @@ export {
   ensureWrappingKeyFile,
   readClusterId,
   readDevelopmentKey,
+  readNodeTokens,
   resolveDataDirectory,
   SINGLE_DIRECTORY,
 } from './data-directory.ts';

@@ -89,6 +89,8 @@ export interface LayoutOptions {
   readonly clusterId: string;
   /** Root key of the gateway and the admin app. */
   readonly rootKey: string;
+  /** The data nodes accept each of them, and the processes present the first. Default: the nodes accept everybody. */
+  readonly nodeTokens?: readonly string[] | undefined;
   /** Has the wrapping key of the gateway. Default: it has none. */
   readonly wrappingKeyFile?: string | undefined;
   readonly ports: Ports;
@@ -107,6 +109,7 @@ export function listProcesses({
   dataDirectory,
   clusterId,
   rootKey,
+  nodeTokens,
   wrappingKeyFile,
   ports,
   logLevel,
@@ -116,7 +119,11 @@ export function listProcesses({
 }: LayoutOptions): ProcessSpec[] {
   const { gateway, admin, nodes } = ports;
   const entry = (app: App): string => findEntryPoint(root, app);
-  const common = { HOLDFAST_HTTP_HOST: HOST, HOLDFAST_LOG_LEVEL: logLevel };
+  const common = {
+    HOLDFAST_HTTP_HOST: HOST,
+    HOLDFAST_LOG_LEVEL: logLevel,
+    ...(nodeTokens && { HOLDFAST_NODE_TOKEN: nodeTokens.join() }),
+  };
   const http = (portNumber: number): Record<string, string> => ({
     ...common,
     HOLDFAST_HTTP_PORT: String(portNumber),
@@ -185,6 +192,7 @@ export function describeSingleProcess(options: LayoutOptions): ProcessSpec {
       HOLDFAST_DATA_DIR: join(dataDirectory, nodeName(node.id)),
       HOLDFAST_BACKUP_TO: join(dataDirectory, 'backups'),
       HOLDFAST_ROOT_KEY: options.rootKey,
+      HOLDFAST_NODE_TOKEN: options.nodeTokens?.join() ?? '',
       ...(wrappingKeyFile !== undefined && { HOLDFAST_WRAPPING_KEY_FILE: wrappingKeyFile }),
       HOLDFAST_LOG_LEVEL: options.logLevel,
       HOLDFAST_GATEWAY_PORT: String(ports.gateway),

@@ -1,7 +1,12 @@
 import { type ClusterView, viewCluster } from '@holdfast/service';
 import { Child, describeEnding, type Ending, type LastWords, STOP_MS } from './child.ts';
 import { until } from './deadline.ts';
-import { ensureWrappingKeyFile, readClusterId, readDevelopmentKey } from './data-directory.ts';
+import {
+  ensureWrappingKeyFile,
+  readClusterId,
+  readDevelopmentKey,
+  readNodeTokens,
+} from './data-directory.ts';
 import { findEntryPoint } from './installation.ts';
 import {
   describeSingleProcess,
@@ -19,7 +24,10 @@ import { removeRunFile, writeRunFile } from './run-file.ts';
 
 const REPORT_MS = 1000;
 
-export interface LocalClusterOptions extends Omit<LayoutOptions, 'clusterId' | 'rootKey' | 'logLevel'> {
+export interface LocalClusterOptions extends Omit<
+  LayoutOptions,
+  'clusterId' | 'rootKey' | 'nodeTokens' | 'logLevel'
+> {
   readonly logLevel?: string;
   /** One process has a data node, the gateway and the admin app. */
   readonly isSingle?: boolean;
@@ -44,6 +52,8 @@ export class LocalCluster {
   readonly adminUrl: string;
   /** What the gateway takes as a bearer token for everything. */
   readonly rootKey: string;
+  /** What the data nodes require of their clients. */
+  readonly nodeToken: string;
   readonly wrappingKeyFile: string;
   readonly #options: LocalClusterOptions;
   readonly #specs: readonly ProcessSpec[];
@@ -63,8 +73,11 @@ export class LocalCluster {
     this.#clusterId = clusterId;
     this.rootKey = options.rootKey ?? readDevelopmentKey(dataDirectory);
     this.wrappingKeyFile = options.wrappingKeyFile ?? ensureWrappingKeyFile(dataDirectory);
+    const nodeTokens = readNodeTokens(dataDirectory, this.rootKey);
+    [this.nodeToken] = nodeTokens;
     const layout = {
       ...options,
+      nodeTokens,
       clusterId,
       wrappingKeyFile: this.wrappingKeyFile,
       rootKey: this.rootKey,
@@ -184,7 +197,7 @@ export class LocalCluster {
       await this.ready(readyMs, ['gateway']);
       // The client library takes longer to load than everything else here, and is needed for this alone.
       const { exchangeMembers } = await import('./exchange-members.ts');
-      await exchangeMembers(nodes, this.#clusterId, readyMs);
+      await exchangeMembers(nodes, { clusterId: this.#clusterId, token: this.nodeToken }, readyMs);
     };
     await Promise.all([this.ready(readyMs, [name]), joins ? takenIn() : undefined]);
   }

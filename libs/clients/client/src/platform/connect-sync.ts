@@ -50,7 +50,7 @@ export class SyncClient {
  * A blocking client for scripts, tools and consoles. Not for servers, because each call blocks the whole thread.
  *
  * ```ts
- * using db = connectSync('holdfast://127.0.0.1:7711,127.0.0.1:7712');
+ * using db = connectSync('holdfast://127.0.0.1:7711,127.0.0.1:7712', { token });
  * db.keyspace('default').set('greeting', 'hello');
  * ```
  *

@@ -21,7 +21,7 @@ export type { ConnectOptions, DirectClient, TlsIdentity, TlsOptions };
  * Connects a client: over TCP directly to the nodes, or over HTTP to a gateway.
  *
  * ```ts
- * await using db = await connect('holdfast://127.0.0.1:7711,127.0.0.1:7712');
+ * await using db = await connect('holdfast://127.0.0.1:7711,127.0.0.1:7712', { token });
  * await using web = await connect('http://127.0.0.1:7700', { token });
  * ```
  *

@@ -578,6 +578,21 @@ tests:
             exp_annotations:
               summary: A change feed has stopped, so its consumers miss changes.
               runbook_url: docs/operations/runbooks/feed-behind.md
+  # A feed waits for another owner, and later a webhook does.
+  - interval: 1m
+    input_series:
+      - { series: 'holdfast_producers{instance="n1", kind="feed", state="paused"}', values: '0 1 0 0' }
+      - { series: 'holdfast_webhooks_without_owner{instance="g1"}', values: '0 0 0 1' }
+    alert_rule_test:
+      - { eval_time: 2m, alertname: HoldfastOwnerEnded }
+      - eval_time: 1m
+        alertname: HoldfastOwnerEnded
+        exp_alerts: &owner-ended
+          - exp_labels: { severity: critical }
+            exp_annotations:
+              summary: A change feed or a webhook is paused, because its API key has ended.
+              runbook_url: docs/operations/runbooks/owner-ended.md
+      - { eval_time: 3m, alertname: HoldfastOwnerEnded, exp_alerts: *owner-ended }
   # Refused connections.
   - interval: 1m
     input_series:

@@ -294,6 +294,13 @@ groups:
         annotations:
           summary: A change feed has stopped, so its consumers miss changes.
           runbook_url: docs/operations/runbooks/feed-behind.md
+      - alert: HoldfastOwnerEnded
+        expr: |
+          max by (cluster) (holdfast_producers{state="paused"} or holdfast_webhooks_without_owner) > 0
+        labels: { severity: critical }
+        annotations:
+          summary: A change feed or a webhook is paused, because its API key has ended.
+          runbook_url: docs/operations/runbooks/owner-ended.md
       - alert: HoldfastBackupUnproven
         expr: |
           min by (cluster) (holdfast_backup_proven_age_seconds) > 14 * 86400

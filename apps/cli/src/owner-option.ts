@@ -1,5 +1,5 @@
-/** The option of all commands that set a schedule. */
+/** The option of all commands that set a schedule, a feed or a webhook. */
 export const OWNER_OPTION = [
   '--owner-key <key>',
-  'the API key that gets the schedule: its id (administrators), or the whole key (default: the caller)',
+  'the API key that becomes the owner: its id (administrators), or the whole key (default: the caller)',
 ] as const;

@@ -195,8 +195,13 @@ function listServiceProviders(settings: Settings, log: Logger): Provider[] {
     ...provideService({
       provide: Webhooks,
       inject: [CLUSTER, ACCESS, QUEUE_METRICS],
-      useFactory: (cluster: ClusterConnection, { management }: Access, queueMetrics: QueueMetrics) =>
-        new Webhooks({ ...cluster, wrappingKeys: management.secrets.keys }, settings, queueMetrics, log),
+      useFactory: (cluster: ClusterConnection, { management, owners }: Access, queueMetrics: QueueMetrics) =>
+        new Webhooks(
+          { ...cluster, owners, wrappingKeys: management.secrets.keys },
+          settings,
+          queueMetrics,
+          log,
+        ),
     }),
     ...provideService({
       provide: Symbol('WrappedSecrets'),

@@ -61,7 +61,11 @@ function startGateway(world: CoordinationCluster, respond: Respond) {
   };
   const observer = { attempted: () => undefined, failed: () => undefined };
   const parts = { coordination: db.coordination, store: storeOf(db, world), clock, random, send, observer };
-  return { dispatcher: new WebhookDispatcher(parts), host, bodies };
+  return {
+    dispatcher: new WebhookDispatcher({ ...parts, isOwnerEnded: () => Promise.resolve(false) }),
+    host,
+    bodies,
+  };
 }
 
 it.each([1, 2])('delivers each group in order while gateways, nodes and the receiver fail: seed %i', (seed) =>

@@ -47,7 +47,7 @@ describe('an API key', () => {
     webhooks: { url: 'http://127.0.0.1/' },
   };
 
-  it('owns what it puts across a rotation, and its revocation stops only its schedules', async () => {
+  it('owns what it puts across a rotation, and its revocation stops only those', async () => {
     const { id, key } = await createApiKey(cluster, ALL);
     const owner = { id, tenant: 'acme' };
     for (const [kind, body] of Object.entries(OWNED)) {
@@ -67,9 +67,21 @@ describe('an API key', () => {
       failure: 'its API key was revoked',
     });
     expect(await send(root, 'GET ~/schedules/other')).not.toHaveProperty('failure');
-    expect(await send(root, 'GET ~/feeds/own')).toMatchObject({ owner, state: 'running' });
-    expect(await send(root, 'GET ~/webhooks/own')).toMatchObject({ owner, paused: false });
+    expect(await send(root, 'GET ~/feeds/own')).toMatchObject({ owner, state: 'paused' });
+    expect(await send(root, 'GET ~/feeds/other')).toMatchObject({ state: 'running' });
+    expect(await send(root, 'GET ~/webhooks')).toMatchObject({
+      webhooks: [{ paused: false }, { owner, paused: true }],
+    });
     expect((await send(root, `POST /v1/api-keys/${id}/rotations`, {})).status).toBe(409);
+
+    const [heir, weak] = [await createApiKey(cluster, ALL), await createApiKey(cluster, TEAM)];
+    for (const kind of ['feeds', 'webhooks'] as const) {
+      const give = (ownerKey: string) =>
+        send(root, `PUT ~/${kind}/own`, { ...OWNED[kind], owner_key: ownerKey });
+      expect([(await give(id)).status, (await give(weak.id)).status]).toEqual([403, 403]);
+      expect(await give(heir.id)).toMatchObject({ owner: { id: heir.id } });
+      expect(await send(root, `GET ~/${kind}/own`)).not.toHaveProperty('pause_reason');
+    }
   });
 
   it('has a new secret at every gateway at once, and its earlier ones during the overlap', async () => {

@@ -8,6 +8,7 @@ import { KEY_BYTES_MAX, VALUE_BYTES_MAX } from '@holdfast/wire';
 import { Webhook } from 'standardwebhooks';
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest';
 import { ROOT, LaunchedCluster, sharedProcess, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
+import { createApiKey } from '../../framework/api-keys.ts';
 import { command } from '../../framework/command.ts';
 import { connectToGateway } from '../../framework/patient-client.ts';
 import { pythonSkipReason, runPython } from '../../framework/python.ts';
@@ -264,4 +265,20 @@ it('holdfast webhook takes a webhook through its life', async () => {
   expect(JSON.parse(await run('pause', 'a/b', '--json'))).toMatchObject({ paused: true, timeout_ms: 30_000 });
   await run('delete', 'a/b');
   expect(await run('list', '--json')).toBe('');
+});
+
+it('sends nothing after the revocation of its API key, and the waiting messages for its next owner', async () => {
+  const { url, next } = await startReceiver();
+  const { id, key } = await createApiKey(cluster, { role: 'admin', keyspace: '*' });
+  await using owner = await connectToGateway(cluster.gatewayUrl, { token: key });
+  await owner.webhooks.set('default', 'owned', { url });
+  await db.queue('owned').enqueue('before');
+  await next();
+  await cluster.call(cluster.gatewayUrl, 'DELETE', `/v1/api-keys/${id}`);
+  await db.queue('owned').enqueue('after', { maxAttempts: 1 });
+  const readMetrics = async () => (await cluster.http.request('GET', '/metrics')).body.toString();
+  await expect.poll(readMetrics, POLL).toContain('holdfast_webhooks_without_owner 1');
+  expect(await db.queue('owned').stats()).toMatchObject({ ready: 1 });
+  await db.webhooks.set('default', 'owned', { url });
+  expect((await next()).body).toBe('"after"');
 });

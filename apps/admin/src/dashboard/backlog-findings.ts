@@ -25,6 +25,11 @@ interface ProducerKind extends Pick<Finding, 'view'> {
 
 const SEE_LOG = 'The log of the node that leads the range 1 has its errors.';
 
+const PAUSED = {
+  effect: 'The API key of its owner has ended, so no events are enqueued.',
+  advice: 'Restart a paused feed before its maximum lag, or delete it.',
+};
+
 const PRODUCER_KINDS: Readonly<Record<string, ProducerKind | undefined>> = {
   feed: {
     noun: 'change feed',
@@ -103,12 +108,13 @@ function* webhookFindings({ webhookFailuresMs, warningMs }: Backlog): Iterable<W
 }
 
 function* producerFindings({ producers, warningMs }: Backlog): Iterable<Warning> {
-  for (const { kind, failed, lagMs } of producers) {
+  for (const { kind, failed, paused = 0, lagMs } of producers) {
     const known = PRODUCER_KINDS[kind];
     if (known === undefined) continue;
     const { noun, view } = known;
     if (failed > 0 && known.failed !== undefined)
       yield { title: `${have(failed, noun)} failed`, ...known.failed, view };
+    if (paused > 0) yield { title: `${have(paused, noun)} been paused`, ...PAUSED, view };
     if (lagMs > warningMs)
       yield { title: `A ${noun} is ${formatDuration(lagMs)} behind`, ...known.late, view };
   }

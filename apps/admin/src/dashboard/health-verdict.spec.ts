@@ -156,6 +156,7 @@ describe('the verdict on asynchronous work', () => {
     ['2 queues have 3 dead letters', { queues: [1, 0, 2].map((dead) => ({ ...EMPTY, dead })) }],
     ['1 webhook has delivered nothing for 3 hours', { webhookFailuresMs: [1000, 3 * 3_600_000] }],
     ['A change feed is 5 minutes behind', { producers: [{ kind: 'feed', failed: 0, lagMs: 300_001 }] }],
+    ['1 change feed has been paused', { producers: [{ kind: 'feed', failed: 0, paused: 1, lagMs: 0 }] }],
     ['2 schedules have failed', { producers: [{ kind: 'schedule', failed: 2, lagMs: 0 }] }],
     ['A DynamoDB stream is 2 days behind', { producers: [{ kind: 'log', failed: 1, lagMs: 2e8 }] }],
   ])('warns: %s', (title, backlog) => {

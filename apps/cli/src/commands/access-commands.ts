@@ -113,7 +113,7 @@ function listOwned(key: RevokedApiKey): readonly string[] {
     key[`${kind}s`].map(({ keyspace, name }) => {
       const what =
         keyspace === undefined ? `job ${kind} ${name}` : `${kind} ${name} of the keyspace ${keyspace}`;
-      return `The ${what} ${kind === 'schedule' ? 'has stopped' : 'continues'}.`;
+      return `The ${what} ${{ schedule: 'has stopped', feed: 'is paused', stream: 'continues', webhook: 'is paused' }[kind]}.`;
     }),
   );
 }

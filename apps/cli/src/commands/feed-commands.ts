@@ -3,6 +3,7 @@ import type { Command } from 'commander';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';
 import type { Output } from '../output.ts';
+import { OWNER_OPTION } from '../owner-option.ts';
 import { duration, nonEmpty, wholeNumber } from '../usage-error.ts';
 
 interface FeedOptions extends ConnectionOptions {
@@ -18,6 +19,7 @@ interface PutOptions extends FeedOptions {
   readonly maxLag?: number;
   readonly maxAttempts?: number;
   readonly backoff?: number;
+  readonly ownerKey?: string;
 }
 
 /** The client checks the limits, and its errors name them. */
@@ -50,26 +52,42 @@ export function addFeedCommands(program: Command, output: Output): void {
     .option('--max-lag <time>', 'fail when it is further behind (default: 1d)', duration)
     .option('--max-attempts <number>', 'deliveries until an event is a dead letter (default: 10)', integer)
     .option('--backoff <time>', 'the delay of the first retry, which then doubles (default: 1s)', duration)
+    .option(...OWNER_OPTION)
     .action((name: string, options: PutOptions) =>
       withClient(options, async (client) => {
-        const { queue, prefix, where, includeExisting, omitUnchanged, maxBacklog, maxAttempts } = options;
+        const { queue, prefix, where, includeExisting, omitUnchanged, maxBacklog, maxAttempts, ownerKey } =
+          options;
         const limits = { maxBacklog, maxLagMs: options.maxLag, maxAttempts, backoffMs: options.backoff };
         const { feeds } = client.keyspace(options.keyspace);
         show(
-          [await feeds.put(name, { queue, prefix, where, includeExisting, omitUnchanged, ...limits })],
+          [
+            await feeds.put(name, {
+              queue,
+              prefix,
+              where,
+              includeExisting,
+              omitUnchanged,
+              ownerKey,
+              ...limits,
+            }),
+          ],
           options,
         );
       }),
     );
 
-  add('restart', 'start a failed change feed again, without the changes that it has missed')
+  add(
+    'restart',
+    'continue a paused change feed, or start a failed one without the changes that it has missed',
+  )
     .argument(...NAME)
     .option('--include-existing', 'begin with an event for each existing row (default: as in its definition)')
     .option('--no-include-existing', 'begin with the next change')
-    .action((name: string, options: FeedOptions & Pick<PutOptions, 'includeExisting'>) =>
+    .option(...OWNER_OPTION)
+    .action((name: string, options: FeedOptions & Pick<PutOptions, 'includeExisting' | 'ownerKey'>) =>
       withClient(options, async (client) => {
-        const { keyspace, includeExisting } = options;
-        show([await client.keyspace(keyspace).feeds.restart(name, { includeExisting })], options);
+        const { keyspace, includeExisting, ownerKey } = options;
+        show([await client.keyspace(keyspace).feeds.restart(name, { includeExisting, ownerKey })], options);
       }),
     );
 
@@ -112,16 +130,18 @@ function toRow({
   where = '',
   state,
   failure,
+  pauseReason,
   events,
   lagMs,
   owner,
 }: FeedInfo): (string | number)[] {
+  const reason = failure ?? pauseReason;
   return [
     name,
     queue,
     prefix,
     where,
-    failure === undefined ? state : `${state}: ${failure}`,
+    reason === undefined ? state : `${state}: ${reason}`,
     events,
     lagMs,
     owner?.id ?? '',

@@ -3,12 +3,14 @@ import { type Command, Option } from 'commander';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, openGateway } from '../connection.ts';
 import type { Output } from '../output.ts';
+import { OWNER_OPTION } from '../owner-option.ts';
 import { duration, wholeNumber } from '../usage-error.ts';
 
 interface WebhookOptions extends ConnectionOptions {
   readonly keyspace: string;
 }
-interface SetOptions extends WebhookOptions, Pick<WebhookSettings, 'format' | 'concurrency' | 'paused'> {
+interface SetOptions
+  extends WebhookOptions, Pick<WebhookSettings, 'format' | 'concurrency' | 'paused' | 'ownerKey'> {
   readonly requestTimeout?: number;
 }
 interface RotateOptions extends WebhookOptions {
@@ -48,11 +50,19 @@ export function addWebhookCommands(program: Command, output: Output): void {
       wholeNumber(1, 1e9),
     )
     .option('--paused', 'send nothing yet')
+    .option(...OWNER_OPTION)
     .action(async (queue: string, url: string, options: SetOptions) => {
-      const { keyspace, format, requestTimeout: timeoutMs, concurrency, paused } = options;
+      const { keyspace, format, requestTimeout: timeoutMs, concurrency, paused, ownerKey } = options;
       await using gateway = await openGateway(options);
       report(
-        await gateway.webhooks.set(keyspace, queue, { url, format, timeoutMs, concurrency, paused }),
+        await gateway.webhooks.set(keyspace, queue, {
+          url,
+          format,
+          timeoutMs,
+          concurrency,
+          paused,
+          ownerKey,
+        }),
         options,
       );
     });
@@ -61,15 +71,17 @@ export function addWebhookCommands(program: Command, output: Output): void {
     await using gateway = await openGateway(options);
     const webhooks = await gateway.webhooks.list(options.keyspace);
     if (options.json === true) return webhooks.forEach((each) => output.json(toJson(each)));
-    const rows = webhooks.map(({ queue, url, format, concurrency, timeoutMs, paused, owner }) => [
-      queue,
-      url,
-      format,
-      concurrency,
-      timeoutMs,
-      paused ? 'paused' : 'active',
-      owner.id,
-    ]);
+    const rows = webhooks.map(
+      ({ queue, url, format, concurrency, timeoutMs, paused, pauseReason, owner }) => [
+        queue,
+        url,
+        format,
+        concurrency,
+        timeoutMs,
+        pauseReason === undefined ? (paused ? 'paused' : 'active') : `paused: ${pauseReason}`,
+        owner.id,
+      ],
+    );
     output.line(columns(['queue', 'url', 'format', 'concurrency', 'timeout ms', 'state', 'owner'], rows));
   });
 
@@ -79,11 +91,12 @@ export function addWebhookCommands(program: Command, output: Output): void {
   ] as const) {
     add(action, description)
       .argument(...QUEUE)
-      .action(async (queue: string, options: WebhookOptions) => {
-        const { keyspace } = options;
+      .option(...OWNER_OPTION)
+      .action(async (queue: string, options: WebhookOptions & Pick<SetOptions, 'ownerKey'>) => {
+        const { keyspace, ownerKey } = options;
         await using gateway = await openGateway(options);
         const { url, format, timeoutMs, concurrency } = await gateway.webhooks.describe(keyspace, queue);
-        const settings = { url, format, timeoutMs, concurrency, paused: action === 'pause' };
+        const settings = { url, format, timeoutMs, concurrency, ownerKey, paused: action === 'pause' };
         report(await gateway.webhooks.set(keyspace, queue, settings), options);
       });
   }
@@ -107,6 +120,11 @@ export function addWebhookCommands(program: Command, output: Output): void {
 }
 
 /** The members have the names of the HTTP API. */
-function toJson({ timeoutMs, overlapEndsAtMs, ...webhook }: Webhook): object {
-  return { ...webhook, timeout_ms: timeoutMs, overlap_ends_at_ms: overlapEndsAtMs };
+function toJson({ timeoutMs, overlapEndsAtMs, pauseReason, ...webhook }: Webhook): object {
+  return {
+    ...webhook,
+    timeout_ms: timeoutMs,
+    overlap_ends_at_ms: overlapEndsAtMs,
+    pause_reason: pauseReason,
+  };
 }

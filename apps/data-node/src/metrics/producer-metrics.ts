@@ -6,11 +6,12 @@ export const PRODUCER_METRICS: readonly Metric<readonly ProducerStatus[]>[] = [
   {
     kind: 'gauge',
     name: 'holdfast_producers',
-    help: 'Schedules and other producers of messages in the cluster, by kind and by state: `running` or `failed`. Only the leader of `meta` reports them.',
+    help: 'Schedules and other producers of messages in the cluster, by kind and by state: `running`, `paused` because the API key of a feed has ended, or `failed`. Only the leader of `meta` reports them.',
     labels: ['kind', 'state'],
     read: (all) =>
-      all.flatMap(({ kind, running, failed }) => [
+      all.flatMap(({ kind, running, paused, failed }) => [
         [running, kind, 'running'] as const,
+        [paused, kind, 'paused'] as const,
         [failed, kind, 'failed'] as const,
       ]),
   },

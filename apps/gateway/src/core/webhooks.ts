@@ -1,5 +1,6 @@
 import {
   type ClusterConnection,
+  type Owners,
   type SecretHolder,
   SystemRecords,
   type WrappingKeys,
@@ -30,12 +31,18 @@ export interface WebhookOptions {
   readonly webhookDelivery: boolean;
 }
 
+interface WebhookParts extends Pick<ClusterConnection, 'client' | 'clock' | 'random'> {
+  readonly wrappingKeys: WrappingKeys;
+  readonly owners: Pick<Owners, 'isEndedKey'>;
+}
+
 interface Counted extends Pick<WebhookRecord, 'keyspace' | 'queue'> {
   readonly requests: Record<Settlement['outcome'], number>;
 }
 
 /** The webhooks in a gateway: their administration, and the delivery of their messages (ADR 0126). It checks no rights. */
 export class Webhooks implements MetricSource, SecretHolder {
+  readonly isOwnerEnded: Owners['isEndedKey'];
   readonly #store: WebhookStore;
   readonly #sender: WebhookSender;
   readonly #dispatcher: WebhookDispatcher | undefined;
@@ -43,12 +50,7 @@ export class Webhooks implements MetricSource, SecretHolder {
   readonly #counted = new WeakMap<WebhookRecord, Counted>();
 
   constructor(
-    {
-      client,
-      clock,
-      random,
-      wrappingKeys,
-    }: Pick<ClusterConnection, 'client' | 'clock' | 'random'> & { readonly wrappingKeys: WrappingKeys },
+    { client, clock, random, wrappingKeys, owners }: WebhookParts,
     options: WebhookOptions,
     queueMetrics: Pick<QueueMetrics, 'used'>,
     log: Logger,
@@ -75,7 +77,8 @@ export class Webhooks implements MetricSource, SecretHolder {
         );
       },
     };
-    const world = { coordination: client.coordination, store, clock, random, observer };
+    const isOwnerEnded = (this.isOwnerEnded = (owner) => owners.isEndedKey(owner));
+    const world = { coordination: client.coordination, store, clock, random, observer, isOwnerEnded };
     if (options.webhookDelivery)
       this.#dispatcher = new WebhookDispatcher({ ...world, send: (...request) => sender.send(...request) });
   }
@@ -107,10 +110,10 @@ export class Webhooks implements MetricSource, SecretHolder {
     const active = (this.#dispatcher?.webhooks ?? []).filter(({ record }) => !record.paused);
     // The webhook of a deleted keyspace can exist for a moment beside that of a new one with the same name.
     const byName = new Map(active.map(({ record }) => [`${record.keyspace}/${record.queue}`, record]));
-    metrics.add(
-      WEBHOOK_METRICS,
-      Array.from(byName.values(), (record) => this.#count(record)),
-    );
+    metrics.add(WEBHOOK_METRICS, {
+      active: Array.from(byName.values(), (record) => this.#count(record)),
+      withoutOwner: this.#dispatcher?.withoutOwnerCount ?? 0,
+    });
   }
 
   async close(): Promise<void> {
@@ -130,14 +133,23 @@ export class Webhooks implements MetricSource, SecretHolder {
   }
 }
 
-export const WEBHOOK_METRICS: readonly Metric<readonly Counted[]>[] = [
+export const WEBHOOK_METRICS: readonly Metric<{
+  readonly active: readonly Counted[];
+  readonly withoutOwner: number;
+}>[] = [
+  {
+    kind: 'gauge',
+    name: 'holdfast_webhooks_without_owner',
+    help: 'Webhooks that are paused because the API key of their owner has ended.',
+    read: ({ withoutOwner }) => withoutOwner,
+  },
   {
     kind: 'counter',
     name: 'holdfast_webhook_requests_total',
     help: 'Requests of this gateway to each webhook that is not paused, by outcome: delivered, failed, or deferred by Retry-After. A change of the webhook resets them.',
     labels: ['keyspace', 'queue', 'outcome'],
-    read: (webhooks) =>
-      webhooks.flatMap(({ keyspace, queue, requests }) =>
+    read: ({ active }) =>
+      active.flatMap(({ keyspace, queue, requests }) =>
         Object.entries(requests).map(([outcome, count]) => [count, keyspace, queue, outcome] as const),
       ),
   },

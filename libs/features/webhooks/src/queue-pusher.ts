@@ -36,6 +36,8 @@ export interface PushWorld {
   /** Never rejects, and ends within the time limit of the request or when the signal is aborted. */
   readonly send: (request: WebhookRequest, signal: AbortSignal) => Promise<SendResult>;
   readonly observer: PushObserver;
+  /** Whether the API key of an owner has ended. It is called before each request, so it must have a cache. */
+  readonly isOwnerEnded: (owner: WebhookRecord['owner']) => Promise<boolean>;
 }
 
 /** What the pushers of a gateway share. */
@@ -54,6 +56,8 @@ export class QueuePusher {
   readonly webhook: StoredWebhook;
   /** Resolves after {@link stop}, when all its messages are settled. It never rejects. */
   readonly done: Promise<void>;
+  /** The API key of its owner has ended, so the messages wait in the queue. */
+  isWithoutOwner = false;
   readonly #world: PushWorld;
   readonly #stopping = new AbortController();
   readonly #group: PushGroup;
@@ -80,7 +84,8 @@ export class QueuePusher {
       try {
         // By its id, because the name could pass to another keyspace.
         const keyspace = await store.findKeyspaceId(this.webhook);
-        if (keyspace !== undefined && !record.paused) await this.#push({ keyspace, name: record.queue });
+        if (keyspace !== undefined && !record.paused && (await this.#hasOwner()))
+          await this.#push({ keyspace, name: record.queue });
       } catch (error) {
         if (!signal.aborted) observer.failed(asError(error), record);
       }
@@ -89,7 +94,12 @@ export class QueuePusher {
     }
   }
 
-  /** Ends when the pusher stops, or the keyspace has lost this id. The receives of all slots share their transactions. */
+  async #hasOwner(): Promise<boolean> {
+    this.isWithoutOwner = await this.#world.isOwnerEnded(this.webhook.record.owner);
+    return !this.isWithoutOwner;
+  }
+
+  /** Ends when the pusher stops, its owner has ended, or the keyspace has lost this id. The receives of all slots share their transactions. */
   async #push(queue: Named): Promise<void> {
     const { coordination, store, clock, random, observer } = this.#world;
     const { record } = this.webhook;
@@ -102,6 +112,7 @@ export class QueuePusher {
         try {
           // Messages that cannot be signed stay in the queue, and keep their attempts.
           if (store.unwrapSecrets(record).length === 0) throw new Error(UNREADABLE);
+          if (!(await this.#hasOwner())) return gone.abort();
           const askedMs = clock.monotonicMs();
           for (const message of await coordination.receive(demand, { signal }))
             await this.#deliver(queue, message, askedMs + message.validForMs);
@@ -121,8 +132,10 @@ export class QueuePusher {
   async #deliver(queue: Named, message: ReceivedMessage, endsAtMs: number): Promise<void> {
     const { store, clock, send, observer } = this.#world;
     const { record } = this.webhook;
+    // The receive can have waited since before a revocation.
+    const hasOwner = await this.#hasOwner().catch(() => false);
     // A request that outlasts its delivery could arrive after the next message of its group.
-    if (this.#stopping.signal.aborted || clock.monotonicMs() + record.timeoutMs > endsAtMs)
+    if (!hasOwner || this.#stopping.signal.aborted || clock.monotonicMs() + record.timeoutMs > endsAtMs)
       return this.#settle(queue, message, RETURN_UNSENT, endsAtMs);
     const secrets = store.unwrapSecrets(record);
     if (secrets.length === 0) return this.#settle(queue, message, RETURN_UNSENT, endsAtMs);

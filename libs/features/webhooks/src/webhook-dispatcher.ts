@@ -43,6 +43,11 @@ export class WebhookDispatcher {
     return Array.from(this.#pushers.values(), ({ webhook }) => webhook);
   }
 
+  /** The number of webhooks that wait for another owner. */
+  get withoutOwnerCount(): number {
+    return [...this.#pushers.values()].filter(({ isWithoutOwner }) => isWithoutOwner).length;
+  }
+
   /** Checks for changes without waiting for the next poll. */
   wake(): void {
     this.#polls.wake();

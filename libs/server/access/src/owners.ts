@@ -79,6 +79,11 @@ export class Owners {
     return caller && restored.follow(caller);
   }
 
+  /** Whether an owner is an API key that was revoked or has expired. @throws HoldfastError if that cannot be checked at the moment */
+  async isEndedKey({ id }: Pick<StoredOwner, 'id'>): Promise<boolean> {
+    return isApiKeyId(id) && (await this.#parts.ring.findCaller(id)) === undefined;
+  }
+
   /** The caller of a valid API key. @param acceptsId its id is enough, instead of the whole key */
   async findApiKey(key: string, acceptsId: boolean): Promise<Caller | undefined> {
     const { ring, restored } = this.#parts;

@@ -54,7 +54,7 @@ function OwnedPanel({ revoked }: { readonly revoked: RevokedApiKey }) {
   return (
     <Panel
       title={`Owned by the revoked key ${apiKeyLabel(revoked)}`}
-      lead="Delete the feeds, streams and webhooks that you do not trust."
+      lead="Its schedules, feeds and webhooks wait for another owner. Its streams continue."
     >
       <Table
         label="Resources of the revoked key"

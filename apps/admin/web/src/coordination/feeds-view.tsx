@@ -13,7 +13,13 @@ import { InKeyspace } from './named-list.tsx';
 
 const POLL_MS = 3000;
 
-const ICONS = { copying: 'note', running: 'healthy', blocked: 'warning', failed: 'critical' } as const;
+const ICONS = {
+  copying: 'note',
+  running: 'healthy',
+  blocked: 'warning',
+  paused: 'warning',
+  failed: 'critical',
+} as const;
 const FAILURES = {
   lag_exceeded: 'it was too far behind',
   history_lost: 'the nodes no longer have its changes',
@@ -68,7 +74,9 @@ function FeedList({ keyspace }: { readonly keyspace: string }) {
                 cell: (feed) =>
                   isAdmin && (
                     <>
-                      {feed.state === 'failed' && <RestartFeed keyspace={keyspace} name={feed.name} />}
+                      {['paused', 'failed'].includes(feed.state) && (
+                        <RestartFeed keyspace={keyspace} feed={feed} />
+                      )}
                       <DeleteFeed keyspace={keyspace} feed={feed} />
                     </>
                   ),
@@ -81,24 +89,34 @@ function FeedList({ keyspace }: { readonly keyspace: string }) {
   );
 }
 
-function FeedState({ state, failure }: Feed) {
+function FeedState({ state, failure, pause_reason: pauseReason }: Feed) {
   return (
     <>
       <Icon name={ICONS[state]} /> {state}
       {state === 'blocked' && ': its queue is full'}
+      {state === 'paused' && `: ${pauseReason}`}
       {failure !== undefined && <span class="problem">: {FAILURES[failure]}</span>}
     </>
   );
 }
 
-function RestartFeed({ keyspace, name }: { readonly keyspace: string; readonly name: string }) {
+function RestartFeed({
+  keyspace,
+  feed: { name, state },
+}: {
+  readonly keyspace: string;
+  readonly feed: Feed;
+}) {
   return (
     <ActionButton
       label={`Restart ${name}`}
       action={{ method: 'POST', path: `${feedPath(keyspace, name)}:restart`, body: {} }}
       question={{
         title: `Restart the feed ${name}?`,
-        text: 'It starts at the present, without the changes that it has missed. If it was created with the existing rows, it sends them again.',
+        text:
+          state === 'paused'
+            ? 'It continues where it has stopped, and you become its owner.'
+            : 'It starts at the present, without the changes that it has missed. If it was created with the existing rows, it sends them again.',
         action: 'Restart feed',
       }}
     >

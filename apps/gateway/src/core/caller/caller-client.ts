@@ -9,6 +9,7 @@ import {
   type Caller,
   type CallerCredentials,
   CallerKeyspaces,
+  findOwner,
   getRecordReader,
   listRightsFor,
   ROLES,
@@ -85,12 +86,17 @@ export interface RequestedCall extends Omit<Parameters<Calls['run']>[0], 'openKe
 /** What only administrators of the cluster can use. */
 export interface Administration {
   readonly cluster: DirectCluster;
-  /** For an API key that has been revoked: stops its schedules, and lists what it owns. */
+  /** For an API key that has been revoked: stops its schedules and feeds, and lists what it owns. */
   readonly endOwner: (key: string) => Promise<OwnedResources>;
   readonly slowQueries: Pick<SlowQueryLog, 'queries' | 'thresholdMs'>;
   readonly apiKeys: Pick<AccessManagement, 'store' | 'ring'>;
   readonly auditLog: Pick<Auditor, 'read' | 'readSettings' | 'configure'>;
-  readonly webhooks: Pick<Webhooks, 'set' | 'rotate' | 'delete' | 'describe' | 'list' | 'unwrap'>;
+  readonly webhooks: Pick<
+    Webhooks,
+    'set' | 'rotate' | 'delete' | 'describe' | 'list' | 'unwrap' | 'isOwnerEnded'
+  >;
+  /** See `findOwner`. The key must administer the cluster too. */
+  readonly findOwner: (ownerKey: string | undefined) => Promise<Caller>;
   readonly secrets: Pick<AccessManagement['secrets'], 'rewrap'>;
   readonly reset: ClusterReset;
 }
@@ -431,6 +437,8 @@ export class CallerClient {
     return {
       cluster: client.cluster,
       endOwner: (key) => endOwner(this.#services, key),
+      findOwner: (key) =>
+        findOwner(this.caller, key, this.#services.owners, (owner) => owner.permitCluster('admin')),
       slowQueries,
       get apiKeys() {
         return provided(management, 'API keys');

@@ -1,7 +1,9 @@
-import { type Caller, findScheduleOwner, type Role } from '@holdfast/access';
+import { type Caller, findOwner, findScheduleOwner, type Role } from '@holdfast/access';
+import type { Owner } from '@holdfast/catalog';
 import type { Named } from '@holdfast/client';
 import {
   type Coordination,
+  type FeedRestart,
   hasSeconds,
   type LeaseGrant,
   type LeaseInfo,
@@ -101,15 +103,13 @@ export class CallerCoordination implements Coordination {
   };
 
   readonly putFeed: Coordination['putFeed'] = async (request, options) => {
-    const feed = this.#permitFeeds('admin', request);
-    this.#caller.noteAccess('read', String(request.keyspace));
-    return this.#inner.putFeed(feed, { ...this.#bind(options), owner: this.#caller.owner });
+    const { feed, owner } = await this.#permitFeedOwner(request);
+    return this.#inner.putFeed(feed, { ...this.#bind(options), owner });
   };
 
   readonly restartFeed: Coordination['restartFeed'] = async (request, options) => {
-    const feed = this.#permitFeeds('admin', request);
-    this.#caller.noteAccess('read', String(request.keyspace));
-    return this.#inner.restartFeed(feed, { ...this.#bind(options), owner: this.#caller.owner });
+    const { feed, owner } = await this.#permitFeedOwner(request);
+    return this.#inner.restartFeed(feed, { ...this.#bind(options), owner });
   };
 
   readonly deleteFeed: Coordination['deleteFeed'] = async (named, options) =>
@@ -242,6 +242,18 @@ export class CallerCoordination implements Coordination {
     this.#caller.noteAccess(role === 'read' ? role : 'write', name);
     this.#caller.countCoordination(role);
     return { ...request, keyspace };
+  }
+
+  async #permitFeedOwner<N extends FeedRestart>(
+    request: N,
+  ): Promise<{ readonly feed: N; readonly owner: Owner }> {
+    const name = String(request.keyspace);
+    const granted: Named[] = [this.#permitFeeds('admin', request)];
+    this.#caller.noteAccess('read', name);
+    const { owner } = await findOwner(this.#caller, request.ownerKey, this.#services.owners, (key) =>
+      granted.push({ name: request.name, keyspace: key.permitKeyspace('admin', { name }) }),
+    );
+    return { feed: { ...request, keyspace: findOldestId(granted) ?? name, ownerKey: undefined }, owner };
   }
 
   /** For requests that see or change messages, which can be the events of a feed. @param granted from `#permit` */

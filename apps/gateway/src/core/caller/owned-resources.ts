@@ -4,12 +4,9 @@ import type { Services } from './services.ts';
 
 export type OwnedResources = Omit<RevokedApiKey, keyof ApiKey>;
 
-/** See `Administration.endOwner`. Feeds and webhooks continue, because a gap would harm their consumers (ADR 0146). */
+/** See `Administration.endOwner`. Webhooks need no step here, because they check their owner before each request. */
 export async function endOwner({ client, webhooks }: Services, key: string): Promise<OwnedResources> {
-  const [producers, hooks = []] = await Promise.all([
-    client.ownedProducers.stopSchedules(key),
-    webhooks?.listAll(),
-  ]);
+  const [producers, hooks = []] = await Promise.all([client.ownedProducers.stop(key), webhooks?.listAll()]);
   const list = (kind: string): readonly OwnedResource[] =>
     producers
       .filter((producer) => producer.kind === kind)

@@ -43,9 +43,9 @@ export const OWNED_RESOURCES: Json = {
   required: ['schedules', 'feeds', 'streams', 'webhooks'],
   properties: {
     schedules: owned('They have stopped. Those of jobs have no keyspace.'),
-    feeds: owned('They continue.'),
+    feeds: owned('They are paused until they get another owner.'),
     streams: owned('Streams of DynamoDB, by their labels. They continue.'),
-    webhooks: owned('By the names of their queues. They continue.'),
+    webhooks: owned('By the names of their queues. They are paused until they get another owner.'),
   },
 };
 

@@ -123,7 +123,7 @@ export class ApiKeyController {
     operationId: 'revokeApiKey',
     summary: 'Revoke an API key',
     description:
-      'Rejected by this gateway at once, by all others within 5 s; listed for 90 more days. Its jobs and schedules stop. The request can be repeated.',
+      'Rejected by this gateway at once, by all others within 5 s; listed for 90 more days. Its jobs and schedules stop, and its feeds and webhooks pause. The request can be repeated.',
     parameters: [ID, REQUEST_ID],
     responses: {
       ...PROBLEMS,

@@ -26,7 +26,7 @@ export class FeedController {
     recordedAs: 'call',
     summary: 'Create a change feed, or change its limits',
     description:
-      'It needs the role `admin` for the whole keyspace. Fails with `HF_CONFLICT` if its queue has other messages, or if the feed exists with another `queue`, `prefix`, `where` or `include_existing`. A failed feed stays failed.',
+      'It needs the role `admin` for the whole keyspace. Fails with `HF_CONFLICT` if its queue has other messages, or if the feed exists with another `queue`, `prefix`, `where` or `include_existing`. A paused feed continues, and a failed one stays failed.',
     body: feedDefinitionSchema,
     result: feedSchema,
   })
@@ -66,9 +66,9 @@ export class FeedController {
     operationId: 'restartFeed',
     action: 'restart',
     recordedAs: 'call',
-    summary: 'Restart a failed change feed',
+    summary: 'Restart a paused or failed change feed',
     description:
-      'It starts at the present, without the changes that it has missed. It needs the role `admin` for the whole keyspace. Fails with `HF_FEED_NOT_FOUND` if there is no such feed, and with `HF_CONFLICT` if it has not failed.',
+      'A paused feed continues where it has stopped. A failed one starts at the present, without the changes that it has missed. It needs the role `admin` for the whole keyspace. Fails with `HF_FEED_NOT_FOUND` if there is no such feed, and with `HF_CONFLICT` if it is neither paused nor has failed.',
     body: feedRestartSchema,
     result: feedSchema,
   })

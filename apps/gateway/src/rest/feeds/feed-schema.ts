@@ -1,3 +1,4 @@
+import { ownerKeySchema } from '@holdfast/access';
 import {
   FEED_BACKLOG_MAX,
   FEED_FAILURES,
@@ -10,7 +11,7 @@ import { z } from 'zod';
 import { whereSchema } from '../batch/operation-schema.ts';
 import { nameSchema, newMessageSchema, ownerSchema } from '../coordination/coordination-schema.ts';
 
-export const feedDefinitionSchema = z.strictObject({
+const storedSchema = z.strictObject({
   queue: nameSchema.describe('The queue of this keyspace that gets the events.'),
   prefix: z
     .string()
@@ -44,7 +45,10 @@ export const feedDefinitionSchema = z.strictObject({
   backoff_ms: newMessageSchema.shape.backoff_ms,
 });
 
+export const feedDefinitionSchema = storedSchema.extend({ owner_key: ownerKeySchema });
+
 export const feedRestartSchema = z.strictObject({
+  owner_key: ownerKeySchema,
   include_existing: z
     .boolean()
     .optional()
@@ -54,7 +58,7 @@ export const feedRestartSchema = z.strictObject({
 export const feedSchema = z
   .object({
     name: z.string(),
-    ...feedDefinitionSchema.required({
+    ...storedSchema.required({
       prefix: true,
       include_existing: true,
       omit_unchanged: true,
@@ -65,8 +69,9 @@ export const feedSchema = z
     state: z
       .enum(FEED_STATES)
       .describe(
-        '`copying`: it enqueues the existing rows. `blocked`: its queue is full. `failed`: it has stopped until it is restarted.',
+        '`copying`: it enqueues the existing rows. `blocked`: its queue is full. `paused`: its API key has ended, and it waits for another owner. `failed`: it has stopped until it is restarted.',
       ),
+    pause_reason: z.string().optional().describe('Why it is paused.'),
     failure: z
       .enum(FEED_FAILURES)
       .optional()

@@ -38,11 +38,9 @@ export class WebhookController {
     result: setSchema,
   })
   async set(@Exchange() exchange: CoordinationExchange): Promise<string> {
-    const { id, tenant } = exchange.context.client.caller.owner;
-    const [queue, settings] = [
-      exchange.target(),
-      { ...exchange.body(settingsSchema), owner: { id, tenant } },
-    ];
+    const [queue, { ownerKey, ...given }] = [exchange.target(), exchange.body(settingsSchema)];
+    const { id, tenant } = (await exchange.context.client.asAdministrator().findOwner(ownerKey)).owner;
+    const settings = { ...given, owner: { id, tenant } };
     return this.#change(exchange, (options) => webhooksOf(exchange).set(queue, settings, options));
   }
 
@@ -57,7 +55,7 @@ export class WebhookController {
   })
   async describe(@Exchange() exchange: CoordinationExchange): Promise<string> {
     const record = await webhooksOf(exchange).describe(exchange.target(), exchange.options());
-    return exchange.respond(show({ record }, this.clock));
+    return exchange.respond(await withOwnerState(exchange, show({ record }, this.clock)));
   }
 
   @Delete()
@@ -99,9 +97,11 @@ export class WebhookController {
     exchange: CoordinationExchange,
     change: (options: CallOptions) => Promise<ChangedWebhook>,
   ): Promise<string> {
-    const shown = await exchange.runOnce(async (options) => show(await change(options), this.clock), {
+    const changed = await exchange.runOnce(async (options) => show(await change(options), this.clock), {
       isFrequent: false,
     });
+    // The caller needs the secret, also if the key cannot be read at the moment.
+    const shown = await withOwnerState(exchange, changed).catch(() => changed);
     if (shown.secret === undefined) return exchange.respond(shown);
     const secret = webhooksOf(exchange).unwrap(exchange.target(), shown.secret);
     if (secret !== undefined) return exchange.respond({ ...shown, secret });
@@ -132,12 +132,18 @@ export class WebhookListController {
     @Exchange() exchange: CoordinationExchange,
   ): Promise<string> {
     const records = await webhooksOf(exchange).list(keyspace, exchange.options());
-    return exchange.respond({ webhooks: records.map((record) => show({ record }, this.clock)) });
+    const shown = records.map((record) => withOwnerState(exchange, show({ record }, this.clock)));
+    return exchange.respond({ webhooks: await Promise.all(shown) });
   }
 }
 
 function webhooksOf({ context }: CoordinationExchange): Administration['webhooks'] {
   return context.client.asAdministrator().webhooks;
+}
+
+async function withOwnerState(exchange: CoordinationExchange, shown: ReturnType<typeof show>) {
+  const isEnded = await webhooksOf(exchange).isOwnerEnded(shown.owner);
+  return isEnded ? { ...shown, paused: true, pauseReason: 'its API key was revoked or has expired' } : shown;
 }
 
 /** Names each member, so that no stored secret can become a part of a response. */

@@ -1,3 +1,4 @@
+import { ownerKeySchema } from '@holdfast/access';
 import {
   WEBHOOK_CONCURRENCY_MAX,
   WEBHOOK_FORMATS,
@@ -8,7 +9,7 @@ import {
 import { z } from 'zod';
 import { ownerSchema } from '../coordination/coordination-schema.ts';
 
-export const settingsSchema = z.strictObject({
+const storedSchema = z.strictObject({
   url: z
     .string()
     .max(WEBHOOK_URL_CHARS_MAX)
@@ -32,6 +33,8 @@ export const settingsSchema = z.strictObject({
   paused: z.boolean().default(false).describe('Nothing is sent, and the messages wait in the queue.'),
 });
 
+export const settingsSchema = storedSchema.extend({ owner_key: ownerKeySchema });
+
 export const rotateSchema = z.strictObject({
   overlap_ms: z
     .int()
@@ -45,7 +48,11 @@ export const webhookSchema = z.object({
   keyspace: z.string(),
   queue: z.string(),
   owner: ownerSchema.describe('Who has set it last.'),
-  ...settingsSchema.shape,
+  ...storedSchema.shape,
+  pause_reason: z
+    .string()
+    .optional()
+    .describe('Present while it is paused because the API key of its owner has ended.'),
   overlap_ends_at_ms: z
     .int()
     .optional()

@@ -1504,6 +1504,8 @@ export type PutFeedBody = {
     readonly maxAttempts?: number | undefined;
     /** The delay of the first retry, which doubles with each further one. Default 1,000. From 0 to 3,600,000. */
     readonly backoffMs?: number | undefined;
+    /** The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. A schedule requires it with a session, a JWT or a client certificate. */
+    readonly ownerKey?: string | undefined;
 };
 
 /** Feed */
@@ -1533,8 +1535,10 @@ export type PutFeedResult = {
         readonly id: string;
         readonly tenant: string;
     } | undefined;
-    /** `copying`: it enqueues the existing rows. `blocked`: its queue is full. `failed`: it has stopped until it is restarted. */
-    readonly state: 'copying' | 'running' | 'blocked' | 'failed';
+    /** `copying`: it enqueues the existing rows. `blocked`: its queue is full. `paused`: its API key has ended, and it waits for another owner. `failed`: it has stopped until it is restarted. */
+    readonly state: 'copying' | 'running' | 'blocked' | 'paused' | 'failed';
+    /** Why it is paused. */
+    readonly pauseReason?: string | undefined;
     /** `lag_exceeded`: it was more than `maxLagMs` behind. `history_lost`: the nodes no longer have its next changes. `restored`: a restore has replaced the keyspace, or the backup lacks changes that the feed had not enqueued. */
     readonly failure?: 'lag_exceeded' | 'history_lost' | 'restored' | undefined;
     /** Its events are the changes after this revision. */
@@ -1574,8 +1578,10 @@ export type GetFeedResult = {
         readonly id: string;
         readonly tenant: string;
     } | undefined;
-    /** `copying`: it enqueues the existing rows. `blocked`: its queue is full. `failed`: it has stopped until it is restarted. */
-    readonly state: 'copying' | 'running' | 'blocked' | 'failed';
+    /** `copying`: it enqueues the existing rows. `blocked`: its queue is full. `paused`: its API key has ended, and it waits for another owner. `failed`: it has stopped until it is restarted. */
+    readonly state: 'copying' | 'running' | 'blocked' | 'paused' | 'failed';
+    /** Why it is paused. */
+    readonly pauseReason?: string | undefined;
     /** `lag_exceeded`: it was more than `maxLagMs` behind. `history_lost`: the nodes no longer have its next changes. `restored`: a restore has replaced the keyspace, or the backup lacks changes that the feed had not enqueued. */
     readonly failure?: 'lag_exceeded' | 'history_lost' | 'restored' | undefined;
     /** Its events are the changes after this revision. */
@@ -1594,6 +1600,8 @@ export type DeleteFeedResult = {
 };
 
 export type RestartFeedBody = {
+    /** The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. A schedule requires it with a session, a JWT or a client certificate. */
+    readonly ownerKey?: string | undefined;
     /** Begins with an event for each existing row. Default: as in the definition of the feed. */
     readonly includeExisting?: boolean | undefined;
 };
@@ -1625,8 +1633,10 @@ export type RestartFeedResult = {
         readonly id: string;
         readonly tenant: string;
     } | undefined;
-    /** `copying`: it enqueues the existing rows. `blocked`: its queue is full. `failed`: it has stopped until it is restarted. */
-    readonly state: 'copying' | 'running' | 'blocked' | 'failed';
+    /** `copying`: it enqueues the existing rows. `blocked`: its queue is full. `paused`: its API key has ended, and it waits for another owner. `failed`: it has stopped until it is restarted. */
+    readonly state: 'copying' | 'running' | 'blocked' | 'paused' | 'failed';
+    /** Why it is paused. */
+    readonly pauseReason?: string | undefined;
     /** `lag_exceeded`: it was more than `maxLagMs` behind. `history_lost`: the nodes no longer have its next changes. `restored`: a restore has replaced the keyspace, or the backup lacks changes that the feed had not enqueued. */
     readonly failure?: 'lag_exceeded' | 'history_lost' | 'restored' | undefined;
     /** Its events are the changes after this revision. */
@@ -1675,8 +1685,10 @@ export type ListFeedsResult = {
             readonly id: string;
             readonly tenant: string;
         } | undefined;
-        /** `copying`: it enqueues the existing rows. `blocked`: its queue is full. `failed`: it has stopped until it is restarted. */
-        readonly state: 'copying' | 'running' | 'blocked' | 'failed';
+        /** `copying`: it enqueues the existing rows. `blocked`: its queue is full. `paused`: its API key has ended, and it waits for another owner. `failed`: it has stopped until it is restarted. */
+        readonly state: 'copying' | 'running' | 'blocked' | 'paused' | 'failed';
+        /** Why it is paused. */
+        readonly pauseReason?: string | undefined;
         /** `lag_exceeded`: it was more than `maxLagMs` behind. `history_lost`: the nodes no longer have its next changes. `restored`: a restore has replaced the keyspace, or the backup lacks changes that the feed had not enqueued. */
         readonly failure?: 'lag_exceeded' | 'history_lost' | 'restored' | undefined;
         /** Its events are the changes after this revision. */
@@ -2143,7 +2155,7 @@ export type PutQueueScheduleBody = {
     readonly catchUpMs?: number | undefined;
     /** With `skip`, an occurrence is skipped while the last message is waiting or in flight. Default `allow`. */
     readonly overlap?: 'allow' | 'skip' | undefined;
-    /** The API key that gets the schedule, and needs the rights for it: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. Required with a session, a JWT or a client certificate. */
+    /** The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. A schedule requires it with a session, a JWT or a client certificate. */
     readonly ownerKey?: string | undefined;
 };
 
@@ -2388,6 +2400,8 @@ export type SetWebhookBody = {
     readonly concurrency?: number | undefined;
     /** Nothing is sent, and the messages wait in the queue. Default false. */
     readonly paused?: boolean | undefined;
+    /** The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. A schedule requires it with a session, a JWT or a client certificate. */
+    readonly ownerKey?: string | undefined;
 };
 
 export type SetWebhookResult = {
@@ -2409,6 +2423,8 @@ export type SetWebhookResult = {
     readonly concurrency: number;
     /** Nothing is sent, and the messages wait in the queue. Default false. */
     readonly paused: boolean;
+    /** Present while it is paused because the API key of its owner has ended. */
+    readonly pauseReason?: string | undefined;
     /** When the last of the earlier secrets expires; absent if only the current one is valid. */
     readonly overlapEndsAtMs?: number | undefined;
     /** The new signing secret. No other request returns it. */
@@ -2434,6 +2450,8 @@ export type GetWebhookResult = {
     readonly concurrency: number;
     /** Nothing is sent, and the messages wait in the queue. Default false. */
     readonly paused: boolean;
+    /** Present while it is paused because the API key of its owner has ended. */
+    readonly pauseReason?: string | undefined;
     /** When the last of the earlier secrets expires; absent if only the current one is valid. */
     readonly overlapEndsAtMs?: number | undefined;
 };
@@ -2466,6 +2484,8 @@ export type RotateWebhookSecretResult = {
     readonly concurrency: number;
     /** Nothing is sent, and the messages wait in the queue. Default false. */
     readonly paused: boolean;
+    /** Present while it is paused because the API key of its owner has ended. */
+    readonly pauseReason?: string | undefined;
     /** When the last of the earlier secrets expires; absent if only the current one is valid. */
     readonly overlapEndsAtMs?: number | undefined;
     /** The new signing secret. No other request returns it. */
@@ -2492,6 +2512,8 @@ export type ListWebhooksResult = {
         readonly concurrency: number;
         /** Nothing is sent, and the messages wait in the queue. Default false. */
         readonly paused: boolean;
+        /** Present while it is paused because the API key of its owner has ended. */
+        readonly pauseReason?: string | undefined;
         /** When the last of the earlier secrets expires; absent if only the current one is valid. */
         readonly overlapEndsAtMs?: number | undefined;
     }>;
@@ -2880,7 +2902,7 @@ export type RevokeApiKeyResult = ApiKey & {
         readonly keyspace?: string | undefined;
         readonly name: string;
     }>;
-    /** They continue. */
+    /** They are paused until they get another owner. */
     readonly feeds: ReadonlyArray<{
         readonly keyspace?: string | undefined;
         readonly name: string;
@@ -2890,7 +2912,7 @@ export type RevokeApiKeyResult = ApiKey & {
         readonly keyspace?: string | undefined;
         readonly name: string;
     }>;
-    /** By the names of their queues. They continue. */
+    /** By the names of their queues. They are paused until they get another owner. */
     readonly webhooks: ReadonlyArray<{
         readonly keyspace?: string | undefined;
         readonly name: string;

@@ -33,7 +33,11 @@ export const nodeActivitySchema = z.object({
     heapBytes: z.number(),
   }),
   /** Schedules, feeds and the other producers of messages, by kind. Only the node that runs them reports any. */
-  producers: z.array(z.object({ kind: z.string(), failed: z.number(), lagMs: z.number() })).optional(),
+  producers: z
+    .array(
+      z.object({ kind: z.string(), failed: z.number(), paused: z.number().optional(), lagMs: z.number() }),
+    )
+    .optional(),
   ranges: z.array(
     z.object({
       id: z.number(),

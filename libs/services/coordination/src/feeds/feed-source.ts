@@ -291,6 +291,8 @@ class FeedRun {
   async #commit(changed: Partial<FeedCheckpoint>, events: number, draft: Draft): Promise<void> {
     await this.#committing;
     const { id, record } = this.#run;
+    // A change log is a part of its table, and sends nothing anywhere.
+    if (id.kind === FEED_KIND.name) await this.#run.checkOwner();
     const checkpoint = {
       ...this.#checkpoint,
       isBlocked: undefined,

@@ -5,16 +5,16 @@ import type { GetFeedResult, ListFeedsResult, PutFeedBody, RestartFeedBody } fro
 export type FeedSelection = Pick<FeedDefinition, 'queue' | 'prefix' | 'where' | 'includeExisting'>;
 
 /** A feed with its defaults filled in. The members beyond its selection can be changed. */
-export interface FeedDefinition extends Pick<FeedInfo, keyof PutFeedBody> {}
+export interface FeedDefinition extends Pick<FeedInfo, Exclude<keyof PutFeedBody, 'ownerKey'>> {}
 
 /** Creates a feed or changes its limits. Only the queue is required. */
 export interface FeedRequest extends Named, PutFeedBody {}
 
-/** Restarts a failed feed at the present revision. */
+/** Restarts a failed feed at the present revision, or a paused one where it has stopped. */
 export interface FeedRestart extends Named, RestartFeedBody {}
 
 /** The values of {@link FeedInfo.state}. */
-export const FEED_STATES = ['copying', 'running', 'blocked', 'failed'] as const;
+export const FEED_STATES = ['copying', 'running', 'blocked', 'paused', 'failed'] as const;
 /** The values of {@link FeedInfo.failure}. */
 export const FEED_FAILURES = ['lag_exceeded', 'history_lost', 'restored'] as const;
 /** Why a feed has stopped. */

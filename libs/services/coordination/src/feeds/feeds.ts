@@ -5,6 +5,7 @@ import { type FieldTypes, type SchemaCatalog, isRetyped } from '@holdfast/query'
 import { SYSTEM_KEYSPACE_ID, schemaRecordKey, schemaUsersKey } from '@holdfast/catalog';
 import type { ListQueuesRequest } from '../coordination.ts';
 import { readUptime, type Uptime, uptimeSince } from '../holds/uptime.ts';
+import { refuseOwnerKey } from '../producers/owner-key.ts';
 import { type ProducerRecord, toOwnerInfo } from '../producers/producer-rows.ts';
 import { type Audit, Producers } from '../producers/producers.ts';
 import { claimQueue, releaseQueue } from '../queues/feed-claim.ts';
@@ -48,6 +49,7 @@ export class Feeds {
   async put(request: FeedRequest, call: Call): Promise<FeedInfo> {
     const { keyspace, name } = request;
     const definition = toDefinition(request);
+    refuseOwnerKey(request);
     const [existing, uptime] = await Promise.all([this.#producers.get(request, call), readUptime(call)]);
 
     const id = { companion: await this.#directory.companion(keyspace, call), kind: FEED_KIND.name, name };
@@ -87,12 +89,15 @@ export class Feeds {
 
   async restart(request: FeedRestart, call: Call): Promise<FeedInfo> {
     const { keyspace, name } = request;
+    refuseOwnerKey(request);
     const id = { companion: await this.#directory.companion(keyspace, call), kind: FEED_KIND.name, name };
     const { record } = await this.#producers.put(
       request,
       async ({ record: old }, draft) => {
         if (old === undefined)
           throw new HoldfastError('HF_FEED_NOT_FOUND', { detail: `there is no feed ${name}` });
+        if (old.failure === undefined && old.pauseReason !== undefined && request.includeExisting !== true)
+          return { definition: old.definition, verb: 'restart' };
         if (old.failure === undefined)
           throw conflict(`the feed ${name} has not failed, and a restart would skip its next changes`);
         const { prefix, where } = old.definition;
@@ -213,12 +218,15 @@ function toInfo(record: ProducerRecord<StoredFeed, FeedCheckpoint>, uptime: Upti
   const { program: _, ...definition } = record.definition;
   const failure = record.failure as FeedFailure | undefined;
   const revisionMs = wallMsOfRevision(revision);
-  const activity = copyFrom === undefined ? 'running' : 'copying';
+  const { pauseReason } = record;
+  const progress = copyFrom === undefined ? 'running' : 'copying';
+  const activity = isBlocked === true ? 'blocked' : progress;
   return {
     name: record.name,
     ...definition,
     owner: toOwnerInfo(record.owner),
-    state: failure === undefined ? (isBlocked === true ? 'blocked' : activity) : 'failed',
+    state: failure === undefined ? (pauseReason === undefined ? activity : 'paused') : 'failed',
+    pauseReason,
     failure,
     startRevision,
     revision,

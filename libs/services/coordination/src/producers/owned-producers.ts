@@ -1,19 +1,23 @@
 import type { Transport } from '@holdfast/transport';
 import { hasCode } from '@holdfast/wire';
+import { FEED_KIND } from '../feeds/feed.ts';
 import { Call } from '../rows/call.ts';
 import type { InternalKeyspaces } from '../rows/directory.ts';
 import { Draft } from '../rows/draft.ts';
-import { findKeyEnd, SCHEDULE_SOURCE } from '../schedules/schedule-source.ts';
+import { SCHEDULE_SOURCE } from '../schedules/schedule-source.ts';
+import { draftPause, findKeyEnd } from './owner-key.ts';
 import {
   OWNER_INDEX,
   type OwnedProducer,
+  type ProducerId,
+  type ProducerRecord,
   readProducer,
   toEntry,
   toOwnerPrefix,
   toRows,
 } from './producer-rows.ts';
 
-/** Schedules that are being stopped at the same time. */
+/** Producers that are being stopped at the same time. */
 const STOPPING_MAX = 64;
 
 /** Schedules, feeds and change logs by their owners. It checks no rights, and each of its steps has the default deadline. */
@@ -39,35 +43,37 @@ export class OwnedProducers {
   }
 
   /**
-   * Stops the schedules of an API key that has ended, and returns all its producers. Afterwards, none of its schedules enqueues a
-   * message: a run that has found the key valid is of a listed schedule, and its commit conflicts with the stop.
+   * Stops the schedules and pauses the feeds of an API key that has ended, and returns all its producers. Afterwards, none of those
+   * enqueues a message: a run that has found the key valid is of a listed producer, and its commit conflicts with the stop.
    */
-  async stopSchedules(key: string): Promise<readonly OwnedProducer[]> {
+  async stop(key: string): Promise<readonly OwnedProducer[]> {
     const owned = await this.list(key);
-    const schedules = owned.filter(({ kind }) => kind === SCHEDULE_SOURCE.kind);
-    const stop = (schedule: OwnedProducer): Promise<void> =>
-      this.#stop(schedule).catch((error: unknown) => {
+    const left = owned.filter(({ kind }) => kind === SCHEDULE_SOURCE.kind || kind === FEED_KIND.name);
+    const stop = (producer: OwnedProducer): Promise<void> =>
+      this.#stop(producer).catch((error: unknown) => {
         if (!hasCode(error, 'HF_KEYSPACE_NOT_FOUND')) throw error;
       });
-    while (schedules.length > 0) await Promise.all(schedules.splice(0, STOPPING_MAX).map(stop));
+    while (left.length > 0) await Promise.all(left.splice(0, STOPPING_MAX).map(stop));
     return owned;
   }
 
-  async #stop(schedule: OwnedProducer): Promise<void> {
+  async #stop(id: ProducerId): Promise<void> {
     const call = new Call(this.#transport, {});
-    const rows = toRows(schedule);
+    const draftStop = id.kind === FEED_KIND.name ? draftPause : draftFailure;
     for (;;) {
-      const { record, nowMs } = await readProducer(schedule, call);
-      if (record === undefined || record.failure !== undefined) return;
+      const { record, nowMs } = await readProducer(id, call);
+      if (record === undefined || (record.failure ?? record.pauseReason) !== undefined) return;
       const end = await findKeyEnd(record.owner, call);
-      if (end.atMs > nowMs) return;
-      const draft = new Draft()
-        .check(rows.definition, record.revision)
-        .check(rows.progress, record.progressRevision);
-      draft
-        .put(rows.progress, { checkpoint: record.checkpoint, failure: end.reason })
-        .put(toEntry(schedule), record.owner);
-      if ((await call.commit(draft)).succeeded) return;
+      if (end.atMs > nowMs || (await call.commit(draftStop(id, record, end.reason))).succeeded) return;
     }
   }
+}
+
+function draftFailure(id: ProducerId, record: ProducerRecord<unknown, unknown>, failure: string): Draft {
+  const rows = toRows(id);
+  return new Draft()
+    .check(rows.definition, record.revision)
+    .check(rows.progress, record.progressRevision)
+    .put(rows.progress, { checkpoint: record.checkpoint, failure })
+    .put(toEntry(id), record.owner);
 }

@@ -25,13 +25,15 @@ export interface ProducerId {
   readonly name: string;
 }
 
-/** The definition of a producer. Only requests write this row. */
+/** The definition of a producer. Only requests and pauses write this row. */
 export interface DefinitionRow<Definition> {
   /** The name of the keyspace that has the companion. */
   readonly keyspace: string;
   readonly definition: Definition;
   /** Who has put it last. Undefined: a client of the nodes. */
   readonly owner?: Owner | undefined;
+  /** Why it waits for another owner. It keeps its checkpoint, and continues when it is put again. */
+  readonly pauseReason?: string | undefined;
 }
 
 /** The progress of a producer. Every transaction that writes this row checks its revision. */

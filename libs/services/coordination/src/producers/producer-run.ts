@@ -7,7 +7,11 @@ import { QueueWriter } from '../queues/queue-writer.ts';
 import type { Queues } from '../queues/queues.ts';
 import { Call } from '../rows/call.ts';
 import { Draft } from '../rows/draft.ts';
+import { draftPause, findKeyEnd } from './owner-key.ts';
 import { type ProducerId, type ProducerRecord, type ProgressRow, toEntry, toRows } from './producer-rows.ts';
+
+/** A continuous run reads the API key of its owner at most so often, in milliseconds. */
+const OWNER_CHECK_MS = 1000;
 
 /** What makes the messages of the producers of one kind. */
 export interface ProducerSource<Definition = never, Checkpoint = never> {
@@ -61,6 +65,9 @@ export class ProducerRun<Definition, Checkpoint> {
   readonly #queues: RunContext['queues'];
   #checkpoint: Checkpoint;
   #progressRevision: number;
+  readonly #beganMs: number;
+  /** On the monotonic clock, like `#beganMs`. */
+  #nextOwnerCheckMs = Number.NEGATIVE_INFINITY;
 
   constructor(
     id: ProducerId,
@@ -74,6 +81,7 @@ export class ProducerRun<Definition, Checkpoint> {
     this.transport = context.transport;
     this.signal = context.signal;
     this.#queues = context.queues;
+    this.#beganMs = context.transport.clock.monotonicMs();
     this.#checkpoint = record.checkpoint;
     this.#progressRevision = record.progressRevision;
   }
@@ -97,6 +105,18 @@ export class ProducerRun<Definition, Checkpoint> {
    */
   commit(checkpoint: Checkpoint, batch?: Batch, draft = new Draft()): Promise<number> {
     return this.#commit({ checkpoint }, batch, draft);
+  }
+
+  /** Pauses the producer if the API key of its owner has ended. Call it before each commit. @throws Superseded in that case */
+  async checkOwner(): Promise<void> {
+    const monotonicMs = this.transport.clock.monotonicMs();
+    if (monotonicMs < this.#nextOwnerCheckMs) return;
+    const { atMs, reason } = await findKeyEnd(this.record.owner, this.call());
+    const endsAtMs = this.#beganMs + atMs - this.nowMs;
+    this.#nextOwnerCheckMs = Math.min(monotonicMs + OWNER_CHECK_MS, endsAtMs);
+    if (monotonicMs < endsAtMs) return;
+    await this.call().commit(draftPause(this.id, this.record, reason));
+    throw new Superseded();
   }
 
   /** Stops the producer at its last checkpoint, until a request gives it a new one. The source then returns. @throws Superseded */

@@ -32,8 +32,10 @@ const CLOCK_CHECK_MS = 1000;
 /** The producers of one kind, as one runner sees them. */
 export interface ProducerStatus {
   readonly kind: string;
-  /** The number of producers that have not failed. */
+  /** The number of producers that are neither paused nor have failed. */
   readonly running: number;
+  /** They wait for another owner. */
+  readonly paused: number;
   readonly failed: number;
   /** The longest time for which one has been due without success, or that its source reports, in milliseconds. */
   readonly lagMs: number;
@@ -58,7 +60,7 @@ interface Task {
   /** When it is or was to run, by the wall clock. Errors do not move it. */
   dueMs: number;
   errors: number;
-  hasFailed: boolean;
+  state: 'running' | 'paused' | 'failed';
   isDropped: boolean;
   cancelTimer?: Cancel | undefined;
   abort?: Abort | undefined;
@@ -94,10 +96,10 @@ export class ProducerRunner {
   status(): readonly ProducerStatus[] {
     const nowMs = this.#parts.transport.clock.wallMs();
     return this.#parts.sources.map((source) => {
-      const status = { kind: source.kind, running: 0, failed: 0, lagMs: 0 };
+      const status = { kind: source.kind, running: 0, paused: 0, failed: 0, lagMs: 0 };
       for (const task of this.#tasks.values()) {
         if (task.source !== source) continue;
-        status[task.hasFailed ? 'failed' : 'running']++;
+        status[task.state]++;
         const lagMs = source.isContinuous && task.run !== undefined ? task.run.lagMs : nowMs - task.dueMs;
         status.lagMs = Math.max(status.lagMs, lagMs);
       }
@@ -130,7 +132,7 @@ export class ProducerRunner {
     if (source === undefined || (this.#tasks.get(key)?.revision ?? 0) >= revision) return;
     this.#drop(key);
     const dueMs = this.#parts.transport.clock.wallMs();
-    const task: Task = { id, revision, source, dueMs, errors: 0, hasFailed: false, isDropped: false };
+    const task: Task = { id, revision, source, dueMs, errors: 0, state: 'running', isDropped: false };
     this.#tasks.set(key, task);
     this.#clockChecks ??= this.#startClockChecks();
     this.#due.add(task);
@@ -237,8 +239,9 @@ export class ProducerRunner {
       if (!task.isDropped) this.#drop(entry.key);
       return Number.POSITIVE_INFINITY;
     }
-    task.hasFailed = reading.record.failure !== undefined;
-    if (task.hasFailed || task.isDropped) return Number.POSITIVE_INFINITY;
+    const { failure, pauseReason } = reading.record;
+    task.state = failure === undefined ? (pauseReason === undefined ? 'running' : 'paused') : 'failed';
+    if (task.state !== 'running' || task.isDropped) return Number.POSITIVE_INFINITY;
     task.run = new ProducerRun(id, reading.record, reading.nowMs, { transport, queues, signal });
     if (source.isContinuous) releaseSlot();
     return source.run(task.run);

@@ -105,13 +105,18 @@ export class Producers<Definition, Checkpoint> {
       const old = reading.record;
       const draft = new Draft().check(rows.definition, old?.revision ?? false);
       const change = await decide(reading, draft);
-      if (change === undefined && old !== undefined && old.owner?.id === owner?.id)
+      if (
+        change === undefined &&
+        old !== undefined &&
+        old.owner?.id === owner?.id &&
+        old.pauseReason === undefined
+      )
         return { record: old, isCreated: false };
       const { definition = old?.definition, checkpoint } = change ?? {};
       assert(definition !== undefined && (old ?? checkpoint) !== undefined, 'a new producer is complete');
       await this.#directory.openProducers(call);
       await countProducer(draft, { kind: this.#kind, id, owner }, old, call);
-      const row = { keyspace, definition, owner };
+      const row = { keyspace, definition, owner, pauseReason: undefined };
       draft.put(rows.definition, row).put(toEntry(id), owner ?? null);
       if (old?.owner !== undefined && old.owner.id !== owner?.id) draft.delete(toOwnerEntry(id, old.owner));
       if (owner !== undefined)

@@ -1,14 +1,6 @@
-import {
-  API_KEY_PREFIX,
-  type ApiKeyValidity,
-  isApiKeyId,
-  type Owner,
-  SYSTEM_KEYSPACE_ID,
-} from '@holdfast/catalog';
-import type { KeyspaceId } from '@holdfast/io';
 import { hasCode } from '@holdfast/wire';
+import { findKeyEnd } from '../producers/owner-key.ts';
 import type { ProducerRun, ProducerSource } from '../producers/producer-run.ts';
-import type { Call } from '../rows/call.ts';
 import { readTiming } from './cron.ts';
 import { type ScheduleCheckpoint, type StoredSchedule, takeOccurrences } from './occurrences.ts';
 import { createMessage, isBlocked, readCheckpoint } from './schedule-record.ts';
@@ -34,19 +26,6 @@ export const SCHEDULE_SOURCE: ProducerSource<StoredSchedule, ScheduleCheckpoint>
     }
   },
 };
-
-/** When the schedules of an owner stop, in milliseconds since 1970, and why. Only API keys end. */
-export async function findKeyEnd(
-  owner: Owner | undefined,
-  call: Call,
-): Promise<{ readonly atMs: number; readonly reason: string }> {
-  if (owner === undefined || !isApiKeyId(owner.id)) return { atMs: Number.POSITIVE_INFINITY, reason: '' };
-  const place = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: API_KEY_PREFIX + owner.id };
-  const key = (await call.read<ApiKeyValidity, KeyspaceId>(place))?.value;
-  if (key === undefined) return { atMs: 0, reason: 'its API key does not exist' };
-  if (key.revokedAtMs !== undefined) return { atMs: 0, reason: 'its API key was revoked' };
-  return { atMs: key.expiresAtMs ?? Number.POSITIVE_INFINITY, reason: 'its API key has expired' };
-}
 
 /** @returns the next occurrence */
 async function enqueueDue(run: Run): Promise<number> {

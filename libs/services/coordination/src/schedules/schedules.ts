@@ -1,5 +1,5 @@
 import type { Named } from '@holdfast/transport';
-import { badRequest, HoldfastError } from '@holdfast/wire';
+import { HoldfastError } from '@holdfast/wire';
 import type { ListQueuesRequest } from '../coordination.ts';
 import {
   CATCH_UP_MS_DEFAULT,
@@ -12,6 +12,7 @@ import {
   KEYSPACE_SCHEDULES_MAX,
   SCHEDULE_BODY_BYTES_MAX,
 } from '../limits.ts';
+import { refuseOwnerKey } from '../producers/owner-key.ts';
 import { toOwnerInfo } from '../producers/producer-rows.ts';
 import { type Audit, Producers } from '../producers/producers.ts';
 import { refuseFeedQueue } from '../queues/feed-claim.ts';
@@ -50,7 +51,7 @@ export class Schedules {
   async put(request: Named & ScheduleDefinition, call: Call): Promise<ScheduleInfo> {
     const definition = checkDefinition(request);
     const cron = readTiming(definition.cron, definition.timeZone);
-    if (request.ownerKey !== undefined) throw badRequest('only a gateway can give a schedule to an API key');
+    refuseOwnerKey(request);
     const queue = new QueueKeys(await this.#directory.companion(request.keyspace, call), definition.queue);
     const { record } = await this.#producers.put(
       request,

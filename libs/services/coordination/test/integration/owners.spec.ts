@@ -121,7 +121,7 @@ describe('a schedule of an API key', () => {
   it('never occurs if a gateway has accepted it after the revocation', () =>
     inCluster(async (db, world) => {
       await putKey(db, ADA, { revokedAtMs: 1 });
-      expect(await db.ownedProducers.stopSchedules(ADA.id)).toEqual([]);
+      expect(await db.ownedProducers.stop(ADA.id)).toEqual([]);
       await db.coordination.putSchedule(SCHEDULE, { owner: ADA });
       await world.sleep(5000);
       expect(await db.keyspace('default').schedules.get('a')).toMatchObject({
@@ -129,6 +129,43 @@ describe('a schedule of an API key', () => {
       });
       expect(await countMessages(db)).toBe(0);
     }));
+});
+
+describe('a feed of an API key', () => {
+  const FEED = { keyspace: 'default', name: 'f', queue: 'events' };
+  const ENDS: Readonly<Record<string, (db: DirectClient) => Promise<unknown>>> = {
+    'is revoked': (db) => putKey(db, ADA, { revokedAtMs: 1 }).then(() => db.ownedProducers.stop(ADA.id)),
+    'is revoked by a gateway that leaves feeds alone': (db) => putKey(db, ADA, { revokedAtMs: 1 }),
+    expires: (db) => putKey(db, ADA, { expiresAtMs: 1 }),
+  };
+
+  it.each(Object.keys(ENDS))('pauses when the key %s, and continues without a gap for another one', (end) =>
+    inCluster(async (db, world) => {
+      const { feeds } = db.keyspace('default');
+      const write = (key: string) =>
+        db
+          .keyspace('default')
+          .set(key, 1)
+          .then(() => world.sleep(1500));
+      await Promise.all([ADA, BEA].map((owner) => putKey(db, owner, {})));
+      await db.coordination.putFeed(FEED, { owner: ADA });
+      await write('before');
+      await ENDS[end](db);
+      await write('during');
+      // Beyond the retention of the nodes.
+      await world.sleep(11 * 60_000);
+      expect(await feeds.get('f')).toMatchObject({ state: 'paused', events: 1 });
+      const restarted = await db.coordination.restartFeed({ keyspace: 'default', name: 'f' }, { owner: BEA });
+      expect(restarted).toMatchObject({ state: 'running', pauseReason: undefined, owner: BEA });
+      await write('after');
+      const messages = await db.queue('events').receive({ maxMessages: 9 });
+      expect(messages.map(({ body }) => body)).toMatchObject([
+        { key: 'before' },
+        { key: 'during' },
+        { key: 'after' },
+      ]);
+    }),
+  );
 });
 
 describe('the queue of a feed', () => {

@@ -38,7 +38,13 @@ describe('a schedule', () => {
       expect(await db.queue('ticks').receive()).toMatchObject([
         { body: { n: 1 }, priority: 7, schedule: 'a', scheduledAtMs: nextAtMs },
       ]);
-      expect(runners[0].status()).toContainEqual({ kind: 'schedule', running: 0, failed: 0, lagMs: 0 });
+      expect(runners[0].status()).toContainEqual({
+        kind: 'schedule',
+        running: 0,
+        paused: 0,
+        failed: 0,
+        lagMs: 0,
+      });
     }));
 
   it.each([undefined, 'g'])(

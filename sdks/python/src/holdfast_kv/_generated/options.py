@@ -42,9 +42,17 @@ class FeedDefinition(TypedDict):
     """
     The delay of the first retry, which doubles with each further one. Default 1,000.
     """
+    owner_key: NotRequired[str | None]
+    """
+    The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. A schedule requires it with a session, a JWT or a client certificate.
+    """
 
 
 class FeedRestart(TypedDict):
+    owner_key: NotRequired[str | None]
+    """
+    The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. A schedule requires it with a session, a JWT or a client certificate.
+    """
     include_existing: NotRequired[bool | None]
     """
     Begins with an event for each existing row. Default: as in the definition of the feed.
@@ -168,7 +176,7 @@ class ScheduleDefinition(TypedDict):
     """
     owner_key: NotRequired[str | None]
     """
-    The API key that gets the schedule, and needs the rights for it: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. Required with a session, a JWT or a client certificate.
+    The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. A schedule requires it with a session, a JWT or a client certificate.
     """
 
 
@@ -188,6 +196,10 @@ class WebhookDefinition(TypedDict):
     paused: NotRequired[bool | None]
     """
     Nothing is sent, and the messages wait in the queue.
+    """
+    owner_key: NotRequired[str | None]
+    """
+    The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. A schedule requires it with a session, a JWT or a client certificate.
     """
 
 

@@ -53,6 +53,7 @@ GET_FEED: Shape = {
     "backoff_ms?": int,
     "owner?": {"id": str, "tenant": str},
     "state": str,
+    "pause_reason?": str,
     "failure?": str,
     "start_revision": int,
     "revision": int,
@@ -227,6 +228,7 @@ LIST_FEEDS: Shape = {
             "backoff_ms?": int,
             "owner?": {"id": str, "tenant": str},
             "state": str,
+            "pause_reason?": str,
             "failure?": str,
             "start_revision": int,
             "revision": int,
@@ -328,6 +330,7 @@ LIST_WEBHOOKS: Shape = {
             "timeout_ms": int,
             "concurrency": int,
             "paused": bool,
+            "pause_reason?": str,
             "overlap_ends_at_ms?": int,
         }
     ]
@@ -378,6 +381,7 @@ SET_WEBHOOK: Shape = {
     "timeout_ms": int,
     "concurrency": int,
     "paused": bool,
+    "pause_reason?": str,
     "overlap_ends_at_ms?": int,
     "secret?": str,
 }

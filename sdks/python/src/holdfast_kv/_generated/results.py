@@ -46,9 +46,9 @@ class Feed:
     """
     The feed fails when it is further behind. Default: one day.
     """
-    state: Literal["copying", "running", "blocked", "failed"]
+    state: Literal["copying", "running", "blocked", "paused", "failed"]
     """
-    `copying`: it enqueues the existing rows. `blocked`: its queue is full. `failed`: it has stopped until it is restarted.
+    `copying`: it enqueues the existing rows. `blocked`: its queue is full. `paused`: its API key has ended, and it waits for another owner. `failed`: it has stopped until it is restarted.
     """
     start_revision: int
     """
@@ -81,6 +81,10 @@ class Feed:
     owner: dict[str, Any] | None = None
     """
     Who has put it last. Absent for a client of the data nodes.
+    """
+    pause_reason: str | None = None
+    """
+    Why it is paused.
     """
     failure: Literal["lag_exceeded", "history_lost", "restored"] | None = None
     """
@@ -532,6 +536,10 @@ class WebhookMembers:
     paused: bool
     """
     Nothing is sent, and the messages wait in the queue.
+    """
+    pause_reason: str | None = None
+    """
+    Present while it is paused because the API key of its owner has ended.
     """
     overlap_ends_at_ms: int | None = None
     """

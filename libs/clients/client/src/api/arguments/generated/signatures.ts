@@ -729,7 +729,7 @@ const ListQueuesRequest_ba32 = is.object({
   limit: is.number,
   prefix: is.unicode,
 }, 'keyspace');
-const FeedRequest_e04c = is.object({
+const FeedRequest_80b0 = is.object({
   backoffMs: is.number,
   includeExisting: is.boolean,
   keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
@@ -738,14 +738,16 @@ const FeedRequest_e04c = is.object({
   maxLagMs: is.number,
   name: is.unicode,
   omitUnchanged: is.boolean,
+  ownerKey: is.unicode,
   prefix: is.unicode,
   queue: is.unicode,
   where: is.unicode,
 }, 'keyspace', 'name', 'queue');
-const FeedRestart_0a4c = is.object({
+const FeedRestart_d9f5 = is.object({
   includeExisting: is.boolean,
   keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
   name: is.unicode,
+  ownerKey: is.unicode,
 }, 'keyspace', 'name');
 const MessageReference_32be = is.object({
   id: is.unicode,
@@ -793,20 +795,22 @@ const HoldOptions_b932 = is.object({
 const Pick_d2ce = is.object({
   signal: AbortSignalLike_a4c7,
 });
-const NewFeed_adb4 = is.object({
+const NewFeed_f2f4 = is.object({
   backoffMs: is.number,
   includeExisting: is.boolean,
   maxAttempts: is.number,
   maxBacklog: is.number,
   maxLagMs: is.number,
   omitUnchanged: is.boolean,
+  ownerKey: is.unicode,
   prefix: is.unicode,
   queue: is.unicode,
   where: is.unicode,
 }, 'queue');
-const Object_f472 = is.object({
+const Object_8709 = is.object({
   deadlineMs: REFINED['CallOptions.deadlineMs'],
   includeExisting: is.boolean,
+  ownerKey: is.unicode,
   signal: AbortSignalLike_a4c7,
 });
 const RetryOptions_51e2 = is.object({
@@ -973,9 +977,10 @@ const UsageQuery_8131 = is.object({
 const NewDynamoDbCredential_2fa0 = is.object({
   name: is.unicode,
 });
-const WebhookSettings_0256 = is.object({
+const WebhookSettings_aa1b = is.object({
   concurrency: is.number,
   format: is.oneOf("cloudevents", "plain"),
+  ownerKey: is.unicode,
   paused: is.boolean,
   timeoutMs: is.number,
   url: is.unicode,
@@ -1413,8 +1418,8 @@ export const COORDINATION = {
   queueStats: rejects({ queue: Named_0e73, options: is.optional(RequestOptions_7678) }),
   listMessages: rejects({ request: ListMessagesRequest_4e03, options: is.optional(RequestOptions_7678) }),
   listQueues: rejects({ request: ListQueuesRequest_ba32, options: is.optional(RequestOptions_7678) }),
-  putFeed: rejects({ request: FeedRequest_e04c, options: is.optional(RequestOptions_7678) }),
-  restartFeed: rejects({ request: FeedRestart_0a4c, options: is.optional(RequestOptions_7678) }),
+  putFeed: rejects({ request: FeedRequest_80b0, options: is.optional(RequestOptions_7678) }),
+  restartFeed: rejects({ request: FeedRestart_d9f5, options: is.optional(RequestOptions_7678) }),
   getFeed: rejects({ feed: Named_0e73, options: is.optional(RequestOptions_7678) }),
   deleteFeed: rejects({ feed: Named_0e73, options: is.optional(RequestOptions_7678) }),
   listFeeds: rejects({ request: ListQueuesRequest_ba32, options: is.optional(RequestOptions_7678) }),
@@ -1440,8 +1445,8 @@ export const ELECTION = {
   observe: throws({ options: is.optional(Pick_d2ce) }),
 };
 export const FEEDS = {
-  put: rejects({ name: is.unicode, feed: NewFeed_adb4, options: is.optional(CallOptions_1bec) }),
-  restart: rejects({ name: is.unicode, options: is.optional(Object_f472) }),
+  put: rejects({ name: is.unicode, feed: NewFeed_f2f4, options: is.optional(CallOptions_1bec) }),
+  restart: rejects({ name: is.unicode, options: is.optional(Object_8709) }),
   get: rejects({ name: is.unicode, options: is.optional(CallOptions_1bec) }),
   delete: rejects({ name: is.unicode, options: is.optional(CallOptions_1bec) }),
   list: throws({ options: is.optional(CallOptions_1bec) }),
@@ -1535,7 +1540,7 @@ export const ACCESS = {
   rewrapSecrets: rejects({ options: is.optional(CallOptions_1bec) }),
 };
 export const WEBHOOKS = {
-  set: rejects({ keyspace: is.unicode, queue: is.unicode, settings: WebhookSettings_0256, options: is.optional(CallOptions_1bec) }),
+  set: rejects({ keyspace: is.unicode, queue: is.unicode, settings: WebhookSettings_aa1b, options: is.optional(CallOptions_1bec) }),
   describe: rejects({ keyspace: is.unicode, queue: is.unicode, options: is.optional(CallOptions_1bec) }),
   list: rejects({ keyspace: is.unicode, options: is.optional(CallOptions_1bec) }),
   rotate: rejects({ keyspace: is.unicode, queue: is.unicode, options: is.optional(RotateOptions_7dd1) }),

@@ -1,4 +1,10 @@
-import type { PlanStep, StatementPage, StatementRequest, StatementRunner } from '@holdfast/client';
+import type {
+  GrantedRows,
+  PlanStep,
+  StatementPage,
+  StatementRequest,
+  StatementRunner,
+} from '@holdfast/client';
 import { HoldfastError } from '@holdfast/wire';
 
 /** Most statements in the log. The one that was slow least recently is evicted. */
@@ -23,7 +29,7 @@ export interface SlowQuery {
   readonly lastAtMs: number;
   /** The error code of the latest one, if it has failed. */
   readonly lastError: string | undefined;
-  /** From `EXPLAIN` right after a slow execution, with its parameters and without the limits of its caller's grants. */
+  /** From `EXPLAIN` right after a slow execution, with its parameters and its caller's grants. */
   readonly plan: PlanStep | undefined;
 }
 
@@ -53,15 +59,16 @@ export class SlowQueryLog implements StatementRunner {
     return [...this.#queries.values()].toSorted((a, b) => b.msTotal - a.msTotal);
   }
 
-  async page(request: StatementRequest): Promise<StatementPage> {
+  async page(given: StatementRequest): Promise<StatementPage> {
     const startMs = this.#clock.monotonicMs();
+    const { first, again } = recordPermits(given.permit);
     try {
-      const page = await this.#statements.page(request);
-      if (page.plan === undefined) this.#record(request, startMs, undefined);
+      const page = await this.#statements.page({ ...given, permit: first });
+      if (page.plan === undefined) this.#record({ ...given, permit: again }, startMs, undefined);
       return page;
     } catch (error) {
       if (error instanceof HoldfastError && !REJECTIONS.has(error.code))
-        this.#record(request, startMs, error.code);
+        this.#record({ ...given, permit: again }, startMs, error.code);
       throw error;
     }
   }
@@ -86,12 +93,12 @@ export class SlowQueryLog implements StatementRunner {
     void this.#explain(request);
   }
 
-  /** Plans one statement at a time, so that the log adds little to a cluster that is already slow. */
-  async #explain({ text, parameters, tenant }: StatementRequest): Promise<void> {
+  /** Plans one statement at a time, so that the log adds little to a cluster that is already slow. Planning runs the subqueries. */
+  async #explain({ text, parameters, tenant, permit }: StatementRequest): Promise<void> {
     if (this.#isExplaining) return;
     this.#isExplaining = true;
     try {
-      const request = { text: `EXPLAIN ${text}`, parameters, tenant, deadlineMs: EXPLAIN_MS_MAX };
+      const request = { text: `EXPLAIN ${text}`, parameters, tenant, permit, deadlineMs: EXPLAIN_MS_MAX };
       const { plan } = await this.#statements.page(request);
       const query = this.#queries.get(text);
       if (query !== undefined && plan !== undefined && JSON.stringify(plan).length <= PLAN_CHARS_MAX)
@@ -102,4 +109,24 @@ export class SlowQueryLog implements StatementRunner {
       this.#isExplaining = false;
     }
   }
+}
+
+type Permit = StatementRequest['permit'];
+
+/** `again` grants exactly the rows that `first` has granted, without counting another access for the caller. */
+function recordPermits(permit: Permit): { readonly first: Permit; readonly again: Permit } {
+  if (permit === undefined) return { first: undefined, again: undefined };
+  const granted = new Map<string, GrantedRows>();
+  return {
+    first(keyspace, kind) {
+      const rows = permit(keyspace, kind);
+      granted.set(`${kind} ${keyspace}`, rows);
+      return rows;
+    },
+    again(keyspace, kind) {
+      const rows = granted.get(`${kind} ${keyspace}`);
+      if (rows === undefined) throw new HoldfastError('HF_FORBIDDEN');
+      return rows;
+    },
+  };
 }

@@ -431,6 +431,12 @@ export class CallerClient {
     };
   }
 
+  describeGateway(): { readonly isProduction: boolean; readonly allowsReset: boolean } {
+    this.caller.permitCluster('monitor');
+    const { isProduction = false, reset } = this.#services;
+    return { isProduction, allowsReset: reset !== undefined };
+  }
+
   asAdministrator(): Administration {
     this.caller.permitCluster('admin');
     const { client, slowQueries, management, auditor, webhooks, reset } = this.#services;

@@ -21,6 +21,7 @@ export interface Services {
   readonly owners?: Pick<Owners, 'findApiKey'> | undefined;
   readonly auditor?: Auditor | undefined;
   readonly webhooks?: Webhooks | undefined;
+  readonly isProduction?: boolean | undefined;
   readonly reset?: ClusterReset | undefined;
   readonly dynamoDb?: Pick<DynamoDb, 'execute'> | undefined;
   readonly purger?: Pick<KeyspacePurger, 'wake'> | undefined;

@@ -59,7 +59,7 @@ export function readSingleSettings(workingDirectory: string, environment: Enviro
   const dataDirectory = resolveDataDirectory(workingDirectory, environment);
   claimDataDirectory(dataDirectory, 'single');
   const generates = (name: string): boolean => !isSet(name) && environment['HOLDFAST_ENV'] !== 'production';
-  const generatesKey = generates('HOLDFAST_ROOT_KEY');
+  const generatesKey = generates('HOLDFAST_ROOT_KEY') && !isSet('HOLDFAST_ROOT_KEY_SHA256');
   const address = environment['HOLDFAST_ADDRESS'] || formatNodeAddress(ports.nodes[0]);
   const httpHost = environment['HOLDFAST_HTTP_HOST'] || HOST;
   const own = [

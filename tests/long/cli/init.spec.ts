@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { X509Certificate } from 'node:crypto';
+import { hash, X509Certificate } from 'node:crypto';
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -79,7 +79,7 @@ describe('holdfast init', () => {
     expect(beyond.code).toBe(2);
   });
 
-  it('gives only the owner access, and no machine the key of an authority or of another machine', () => {
+  it('gives only the owner access, and no machine the root key, or the key of an authority or of another machine', () => {
     expect(
       ['.', ...listAll()].filter((name) => (statSync(join(directory, name)).mode & 0o077) !== 0),
     ).toEqual([]);
@@ -89,6 +89,17 @@ describe('holdfast init', () => {
     for (const { values } of Object.values(readSetup(directory).authorities))
       expect(findHolders(values[0].key.split('\n')[2])).toEqual(['setup.json']);
     expect(findHolders(read('node-2/encryption.key').trim())).toEqual(['node-2/encryption.key']);
+    const rootKey = read('root.key').trim();
+    expect(findHolders(rootKey).toSorted()).toEqual(['root.key', 'setup.json']);
+    expect(readProcess('node-1', 'gateway', gatewaySchema).rootKeySha256).toEqual([hash('sha256', rootKey)]);
+  });
+
+  it('rotates the copy of the root key that a machine of version 0.1.0 has', async () => {
+    writeFileSync(join(directory, 'node-1/credentials/root.key'), read('root.key'));
+    for (const step of ['prepare', 'activate', 'retire'])
+      await holdfast('secret', 'rotate', directory, 'root-key', step);
+    expect(read('node-1/credentials/root.key')).toBe(read('root.key'));
+    expect(listAll()).not.toContain('node-2/credentials/root.key');
   });
 
   it('shows the certificates of a file, unless one of them is cut off', async () => {

@@ -99,7 +99,10 @@ function writeSetup(directory: string, setup: ClusterSetup, known: number): void
     writeFiles(directory, new Map(files.filter(([name]) => !existsSync(join(directory, name)))));
   }
   writeFiles(directory, new Map([[SETUP_FILE, `${JSON.stringify(setup, undefined, 2)}\n`]]));
-  writeFiles(directory, listCredentials(setup));
+  writeFiles(
+    directory,
+    listCredentials(setup, (name) => existsSync(join(directory, name))),
+  );
   for (const name of setup.revokedNames)
     for (const extension of ['pem', 'key'])
       rmSync(join(directory, 'clients', `${name}.${extension}`), { force: true });

@@ -1,4 +1,5 @@
 /** The files that follow from a {@link ClusterSetup}, by their paths in its directory. */
+import { hash } from 'node:crypto';
 import { isIPv6 } from 'node:net';
 import { posix } from 'node:path';
 import type { KeyedCertificate } from './certificates.ts';
@@ -25,8 +26,14 @@ export function machineDirectory({ nodes }: ClusterSetup, { id }: Machine): stri
   return `${nodes === 1 ? 'node' : 'machine'}-${id}`;
 }
 
-/** Certificates, tokens and grants. They are written again after every change. No private key of an authority is among them. */
-export function listCredentials(setup: ClusterSetup): Files {
+/**
+ * Certificates, tokens and grants. They are written again after every change. No machine gets the private key of an authority, and
+ * of the root key it gets only the digest.
+ *
+ * @param exists whether a file is there. The settings of a machine of version 0.1.0 name a copy of the root key, which must follow
+ *   each rotation until the operator deletes it.
+ */
+export function listCredentials(setup: ClusterSetup, exists: (path: string) => boolean): Files {
   const { authorities, secrets, machines, clients } = setup;
   const [ca, clientCa] = [authorities.cluster, authorities.client].map(({ values }) =>
     values.map(({ cert }) => cert).join(''),
@@ -36,7 +43,7 @@ export function listCredentials(setup: ClusterSetup): Files {
     'ca.pem': ca,
     'client-ca.pem': clientCa,
     'client-grants.json': `${JSON.stringify(grants, undefined, 2)}\n`,
-    'root.key': toLines(secrets['root-key'].values),
+    'root.sha256': toLines(secrets['root-key'].values.map((key) => hash('sha256', key))),
     'wrapping.key': toLines(secrets['wrapping-key'].values),
     'node.token': toLines(secrets['node-token'].values),
     'client.token': toLines(secrets['client-token'].values),
@@ -50,6 +57,7 @@ export function listCredentials(setup: ClusterSetup): Files {
     ...machines.flatMap((machine) => {
       const own = Object.entries(machine.certificates).flatMap(([name, pair]) => toPair(name, pair));
       const directory = `${machineDirectory(setup, machine)}/${CREDENTIALS}`;
+      if (exists(`${directory}/root.key`)) own.push(['root.key', toLines(secrets['root-key'].values)]);
       return [...shared, ...own].map(([name, text]) => [`${directory}/${name}`, text] as const);
     }),
   ]);
@@ -84,7 +92,7 @@ export function createMachineFiles(setup: ClusterSetup, machine: Machine, backup
     ...common(process),
     HTTP_PORT: findPort(portBase, process, index),
     SEEDS: seeds(current),
-    ROOT_KEY_FILE: `${CREDENTIALS}/root.key`,
+    ROOT_KEY_SHA256_FILE: `${CREDENTIALS}/root.sha256`,
     HTTPS_CERT_FILE: `${CREDENTIALS}/https.pem`,
     HTTPS_KEY_FILE: `${CREDENTIALS}/https.key`,
     HTTPS_CLIENT_CA_FILE: `${CREDENTIALS}/client-ca.pem`,

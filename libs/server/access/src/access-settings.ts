@@ -1,3 +1,4 @@
+import { listSetting } from '@holdfast/service';
 import { z } from 'zod';
 import { certificateGrantsSetting } from './certificates/certificate-grants.ts';
 import { groupGrantsSetting } from './grants/group-grants.ts';
@@ -56,6 +57,11 @@ export const tokenSettings = {
     .optional()
     .describe(
       `API key with all rights, ${ROOT_KEY_LENGTH.min} to ${ROOT_KEY_LENGTH.max} characters. During a rotation, one key per line. Read it from a file with HOLDFAST_ROOT_KEY_FILE.`,
+    ),
+  rootKeySha256: listSetting(z.string().regex(/^[0-9a-f]{64}$/, '64 hexadecimal digits in lower case'))
+    .optional()
+    .describe(
+      'SHA-256 of the root key in hexadecimal digits, in place of HOLDFAST_ROOT_KEY, so that the key itself is on no machine. During a rotation, one per line. Read it from a file with HOLDFAST_ROOT_KEY_SHA256_FILE.',
     ),
   httpsClientGrants: certificateGrantsSetting
     .optional()
@@ -145,7 +151,11 @@ export function accessProblems(settings: TokenSettings): string[] {
     if (env === 'production') problems.push('HOLDFAST_AUTH: off is refused in production');
     return problems;
   }
-  if (rootKey === undefined && !takesJwts && settings.httpsClientGrants === undefined) {
+  if (
+    (rootKey ?? settings.rootKeySha256) === undefined &&
+    !takesJwts &&
+    settings.httpsClientGrants === undefined
+  ) {
     problems.push(
       'HOLDFAST_ROOT_KEY: is missing: no caller could authenticate. Set it, HOLDFAST_JWT_KEYS, or HOLDFAST_AUTH=off for development',
     );

@@ -93,28 +93,31 @@ export function newRootCaller(): Caller {
   return new Caller({ id: 'root', tenant: ROOT_TENANT, grants: [FULL_GRANT], limits: {} });
 }
 
+/** One root key. A process that has only its digest cannot act as the operator elsewhere. */
+export interface KnownRootKey {
+  readonly digest: TokenDigest;
+  readonly key?: string | undefined;
+}
+
 /** The key of the operator, from the settings; several during a rotation. It has all rights and creates the other keys. */
 export class RootKey implements TokenSource {
-  #entries: readonly { readonly key: string; readonly digest: TokenDigest; readonly caller: Caller }[] = [];
+  #entries: readonly (KnownRootKey & { readonly caller: Caller })[] = [];
 
   constructor(...keys: readonly string[]) {
     this.replace(keys);
   }
 
-  get keys(): readonly string[] {
-    return this.#entries.map(({ key }) => key);
+  get keys(): readonly KnownRootKey[] {
+    return this.#entries;
   }
 
-  /** From now on, exactly these keys are accepted. */
-  replace(keys: readonly string[]): void {
-    this.#entries = keys.map(
-      (key) =>
-        this.#entries.find((entry) => entry.key === key) ?? {
-          key,
-          digest: digestToken(key),
-          caller: newRootCaller(),
-        },
-    );
+  /** From now on, exactly these keys are accepted. @param digests the SHA-256 of further ones, in hexadecimal digits */
+  replace(keys: readonly string[], digests: readonly string[] = []): void {
+    const known = [
+      ...keys.map((key) => ({ key, digest: digestToken(key) })),
+      ...digests.map((hex) => ({ digest: Buffer.from(hex, 'hex') })),
+    ];
+    this.#entries = known.map((one) => ({ ...one, caller: this.find('', one.digest) ?? newRootCaller() }));
   }
 
   find(_token: string, digest: TokenDigest): Caller | undefined {
@@ -123,8 +126,8 @@ export class RootKey implements TokenSource {
   }
 
   /** The key that a caller has presented; undefined when it is not one of the current ones. */
-  findKey({ principal }: Caller): string | undefined {
-    return this.#entries.find(({ caller }) => caller.principal === principal)?.key;
+  findKey({ principal }: Caller): KnownRootKey | undefined {
+    return this.#entries.find(({ caller }) => caller.principal === principal);
   }
 }
 

@@ -118,17 +118,18 @@ export function createAccess(
 
 /** The credentials that come from settings. Each follows its own file, so that a mistake in one does not block the other. */
 function followCredentials(settings: AccessSettings, log: Logger, environment: Environment | undefined) {
-  const rootKey = new RootKey(...(settings.rootKey ?? []));
+  const rootKey = new RootKey();
+  rootKey.replace(settings.rootKey ?? [], settings.rootKeySha256);
   const certificates = new CertificateGrants(settings.httpsClientGrants);
   certificates.trust(settings.httpsClientCa ?? '');
   const common = { settings, log, environment };
   const keyFile = new SettingsFiles({
     ...common,
-    shape: { rootKey: tokenSettings.rootKey },
-    apply({ rootKey: keys = [] }) {
+    shape: { rootKey: tokenSettings.rootKey, rootKeySha256: tokenSettings.rootKeySha256 },
+    apply({ rootKey: keys = [], rootKeySha256 }) {
       const problems = accessProblems({ ...settings, rootKey: keys });
       if (problems.length > 0) throw new SettingsError(problems);
-      rootKey.replace(keys);
+      rootKey.replace(keys, rootKeySha256);
     },
   });
   const grantsFile = new SettingsFiles({

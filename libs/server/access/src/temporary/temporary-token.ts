@@ -33,6 +33,8 @@ export const tokenRecordSchema = z.object({
   parent: z.string(),
   /** For tokens created with the root key: {@link rootProof}. */
   rootProof: z.string().optional(),
+  /** Likewise, with the digest of the key. Version 0.1.0 knows only `rootProof`, which needs the key itself. */
+  rootDigestProof: z.string().optional(),
   /** For tokens created with a client certificate: the SHA-256 fingerprint of its root authority. */
   authority: z.string().optional(),
   tenant: z.string(),
@@ -62,6 +64,6 @@ export function newTemporaryToken(isSession = false): { readonly id: string; rea
 }
 
 /** Binds a token to the root key that created it. The key cannot be derived from the result. */
-export function rootProof(rootKey: string, id: string): string {
+export function rootProof(rootKey: string | Uint8Array, id: string): string {
   return createHmac('sha256', rootKey).update(id).digest('hex');
 }

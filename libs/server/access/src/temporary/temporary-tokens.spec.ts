@@ -126,6 +126,19 @@ describe('a temporary token', () => {
     expect(await find(ofNew)).toBeDefined();
   });
 
+  it('of the root key works at gateways that have only its digest, and across releases', async () => {
+    const withDigest = new RootKey();
+    withDigest.replace([], [digestToken(ROOT_KEY).toString('hex')]);
+    for (const rootKey of [withDigest, new RootKey(ROOT_KEY)]) {
+      tokens = gateway(rootKey);
+      const { token } = await create(rootKey.find('', digestToken(ROOT_KEY))!, [READ_EU]);
+      for (const other of [gateway(), gateway(withDigest)]) expect(await find(token, other)).toBeDefined();
+      // As version 0.1.0 reads and writes the record.
+      for (const record of stored.values()) Reflect.deleteProperty(record as object, 'rootDigestProof');
+      expect((await find(token, gateway())) !== undefined).toBe(rootKey !== withDigest);
+    }
+  });
+
   it.each<[string, Partial<GrantJson>]>([
     ['another prefix', { role: 'read', keyspace: 'orders', prefix: 'us/' }],
     ['the whole keyspace', { role: 'read', keyspace: 'orders' }],

@@ -3,7 +3,7 @@ import { type Clock, LruMap } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import type { z } from 'zod';
 import type { ApiKeyRing } from '../api-keys/api-key-ring.ts';
-import type { RootKey, TokenSource } from '../authenticator.ts';
+import type { KnownRootKey, RootKey, TokenSource } from '../authenticator.ts';
 import type { CertificateGrants } from '../certificates/certificate-grants.ts';
 import { boundGrants } from '../grants/bound-grants.ts';
 import { Caller } from '../grants/caller.ts';
@@ -143,7 +143,7 @@ export class TemporaryTokens implements TokenSource {
     this.#sessions.forget(id);
   }
 
-  async #issue(rights: Omit<TokenRecord, 'digest' | 'rootProof'>, rootKey?: string): Promise<IssuedToken> {
+  async #issue(rights: Omit<TokenRecord, 'digest'>, rootKey?: KnownRootKey): Promise<IssuedToken> {
     const { clock, records } = this.#parts;
     const { parent, expiresAtMs } = rights;
     const { id, token } = newTemporaryToken(isSession(rights));
@@ -152,7 +152,8 @@ export class TemporaryTokens implements TokenSource {
     const record: TokenRecord = {
       ...rights,
       digest: digestToken(token).toString('hex'),
-      ...(rootKey === undefined ? {} : { rootProof: rootProof(rootKey, id) }),
+      ...(rootKey && { rootDigestProof: rootProof(rootKey.digest, id) }),
+      ...(rootKey?.key !== undefined && { rootProof: rootProof(rootKey.key, id) }),
     };
     const ttlMs = Math.max(1, Math.ceil(expiresAtMs - nowMs));
     await records.put(PREFIX + id, record, { expect: 'absent', ttlMs });
@@ -195,9 +196,17 @@ export class TemporaryTokens implements TokenSource {
     return holds ? caller : undefined;
   }
 
-  #parentHolds(id: string, { parent, authority, rootProof: proof }: TokenRecord): boolean | Promise<boolean> {
+  #parentHolds(
+    id: string,
+    { parent, authority, rootProof: proof, rootDigestProof }: TokenRecord,
+  ): boolean | Promise<boolean> {
     const { rootKey, keys, certificates } = this.#parts;
-    if (parent === 'root') return rootKey.keys.some((key) => proof === rootProof(key, id));
+    if (parent === 'root')
+      return rootKey.keys.some(({ key, digest }) =>
+        rootDigestProof === undefined
+          ? key !== undefined && proof === rootProof(key, id)
+          : rootDigestProof === rootProof(digest, id),
+      );
     if (parent.startsWith(CERTIFICATE_PREFIX))
       return authority !== undefined && certificates?.holds(parent, authority) === true;
     // A JWT cannot be revoked, and the token does not outlive it.

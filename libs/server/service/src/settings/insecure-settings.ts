@@ -7,7 +7,7 @@ const RISKS = {
   'plain-tcp': 'the connections of data nodes would not be encrypted',
   'unencrypted-disk': 'the data directory would not be encrypted',
   'unencrypted-backups': 'backups would not be encrypted',
-  'open-metrics': 'anybody could read the metrics, which name tenants',
+  'open-metrics': 'anybody could read the metrics',
 } as const;
 
 export type Insecurity = keyof typeof RISKS;

@@ -103,7 +103,8 @@ export async function startAdmin(
   const metricsTokens = new MetricsTokens(settings, log);
   const dashboard = openDashboard(settings, nodes, new URL('./web/', import.meta.url), {
     tokens: () => cluster.tokens(),
-    metricsToken: () => metricsTokens.current?.[0],
+    // Without either, gateways hide the names of webhooks.
+    metricsToken: () => metricsTokens.current?.[0] ?? settings.rootKey?.[0],
     queues: new QueueMonitor(client, () => clock.monotonicMs()),
     log,
   });

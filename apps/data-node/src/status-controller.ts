@@ -2,7 +2,8 @@ import type { ProducerStatus } from '@holdfast/coordination';
 import type { NodeActivity, NodeReport } from '@holdfast/service';
 import type { Node } from '@holdfast/store';
 import { METRICS_CONTENT_TYPE, type MetricSource, scrape } from '@holdfast/telemetry';
-import { Controller, Get, Header, HttpCode, HttpException, Inject } from '@nestjs/common';
+import { Controller, Get, Header, HttpCode, HttpException, Inject, Req } from '@nestjs/common';
+import type { FastifyRequest } from 'fastify';
 import { keyHeat, nodeActivity, type Seal } from './node-activity.ts';
 import { nodeReport, type Protections } from './node-report.ts';
 import type { Readiness } from './readiness/readiness.ts';
@@ -72,7 +73,7 @@ export class StatusController {
   @Get('metrics')
   @HttpCode(200)
   @Header('content-type', METRICS_CONTENT_TYPE)
-  metrics(): string {
-    return scrape(this.#sources);
+  metrics(@Req() { hasMetricsToken }: FastifyRequest): string {
+    return scrape(this.#sources, hasMetricsToken === true);
   }
 }

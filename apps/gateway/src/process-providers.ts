@@ -127,6 +127,7 @@ export function listProcessProviders(settings: Settings, log: Logger, options: P
         cursors,
         queueMetrics,
         webhooks,
+        isProduction: settings.env === 'production',
         reset: settings.allowReset ? new ClusterReset(client, webhooks) : undefined,
         dynamoDb,
         metricsTokens,

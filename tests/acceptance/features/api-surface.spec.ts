@@ -14,7 +14,7 @@ import { PipelineProxy } from '../../framework/pipeline-proxy.ts';
  */
 const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
   'does not change or return data':
-    /^(getHealth|getReadiness|getMetrics|getUsage|listSlowQueries|getCluster)\b| X-Request-Id$/,
+    /^(getHealth|getReadiness|getMetrics|getUsage|listSlowQueries|getCluster|getGateway)\b| X-Request-Id$/,
   'access control, which has tests of its own':
     /^(createApiKey|listApiKeys|getApiKey|rotateApiKey|revokeApiKey|createToken)\b|^watchKeys access_token$/,
   'webhooks, whose requests leave the cluster, and which have a simulation of their own':

@@ -126,6 +126,7 @@ const REQUESTS: Readonly<Record<Caller, Readonly<Record<string, object | null>>>
   },
   'writer of all': {
     'GET /v1/cluster': null,
+    'GET /v1/cluster/gateway': null,
     'GET /v1/cluster/ranges': null,
     'GET /v1/cluster/ranges/1': null,
     'GET /admin/v1/nodes': null,

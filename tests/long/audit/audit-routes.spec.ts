@@ -137,7 +137,7 @@ const NOT_ADMINISTRATIVE: Readonly<Record<string, string>> = {
     'campaign renewLeadership resign enqueueMessages receiveMessages extendMessage acknowledgeMessage retryMessage redriveMessages ' +
     'discardMessages cancelMessage rescheduleMessage replaceMessage purgeQueue deleteQueue takeRateLimit resetRateLimit',
   'changes records only during a rotation, whose test checks their audit records': 'rewrapSecrets',
-  'exists only in test servers': 'resetCluster',
+  'exists only in test servers, and has a test of its own': 'resetCluster',
   'leases belong to the data of applications': 'grantLease revokeLease renewLease',
   'compares replicas, entries, rows or files':
     'repairKeyspace verifyIndex validateSchema getMigrationStatus compareDeclaration',

@@ -2,7 +2,8 @@ import { Public } from '@holdfast/access';
 import { Endpoint, Resource } from '@holdfast/http';
 import { type Json, success, text } from '@holdfast/http/openapi';
 import { METRICS_CONTENT_TYPE, type MetricSource, scrape } from '@holdfast/telemetry';
-import { Controller, Get, Header, Inject } from '@nestjs/common';
+import { Controller, Get, Header, Inject, Req } from '@nestjs/common';
+import type { FastifyRequest } from 'fastify';
 import { METRIC_SOURCES } from '../tokens.ts';
 
 const STATUS: Json = {
@@ -41,7 +42,7 @@ export class HealthController {
       'Public, unless `HOLDFAST_METRICS_TOKEN` is set: then only that bearer token is accepted, and other requests get 401.',
     responses: { 200: { description: 'Text.', content: { 'text/plain': { schema: text } } } },
   })
-  metrics(): string {
-    return scrape(this.sources);
+  metrics(@Req() { hasMetricsToken }: FastifyRequest): string {
+    return scrape(this.sources, hasMetricsToken === true);
   }
 }

@@ -12,6 +12,7 @@ const given =
     Promise.resolve(value);
 
 const SERVER = { url: 'https://kv', isApiOpen: false, areMetricsOpen: false };
+const GATEWAY = { url: 'https://kv', production: true, allows_reset: false };
 const SECURITY = {
   isProduction: true,
   hasClientToken: true,
@@ -33,6 +34,7 @@ const withThird = (third: NodeView) => ({ nodes: given([node(1), node(2), third]
 const READY: ClusterFacts = {
   nowMs: NOW_MS,
   servers: given([SERVER]),
+  gateways: given([GATEWAY]),
   ...withThird(node(3)),
   apiKeys: given([
     { ...KEY, state: 'revoked' },
@@ -55,6 +57,10 @@ it.each<[string, Partial<ClusterFacts>]>([
   [
     'authentication: https://kv serves requests without a token',
     { servers: given([{ ...SERVER, isApiOpen: true }]) },
+  ],
+  [
+    'production mode: https://kv runs without HOLDFAST_ENV=production',
+    { gateways: given([{ ...GATEWAY, production: false }]) },
   ],
   ['metrics token: https://kv/metrics is public', { servers: given([{ ...SERVER, areMetricsOpen: true }]) }],
   [

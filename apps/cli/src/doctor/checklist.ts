@@ -19,6 +19,12 @@ export interface ServerFacts {
   readonly areMetricsOpen: boolean;
 }
 
+export interface GatewayFacts {
+  readonly url: string;
+  readonly production: boolean;
+  readonly allows_reset: boolean;
+}
+
 export interface ApiKeyFacts {
   readonly id: string;
   readonly state: string;
@@ -45,6 +51,7 @@ export interface BackupFacts {
 export interface ClusterFacts {
   readonly nowMs: number;
   servers(): Promise<readonly ServerFacts[]>;
+  gateways(): Promise<readonly GatewayFacts[]>;
   nodes(): Promise<readonly NodeView[]>;
   apiKeys(): Promise<readonly ApiKeyFacts[]>;
   schedules(): Promise<readonly { readonly kind: string; readonly next_at: string }[]>;
@@ -67,9 +74,15 @@ export const CHECKLIST: Readonly<Record<string, Check>> = {
     (await facts.servers()).map(
       ({ url, isApiOpen }) => isApiOpen && `${url} serves requests without a token`,
     ),
-  'production mode': eachNode(
-    ({ security }) => !security.isProduction && 'runs without HOLDFAST_ENV=production',
-  ),
+  'production mode': async (facts) => [
+    ...(await eachNode(({ security }) => !security.isProduction && 'runs without HOLDFAST_ENV=production')(
+      facts,
+    )),
+    ...(await facts.gateways()).flatMap(({ url, production, allows_reset: allowsReset }) => [
+      !production && `${url} runs without HOLDFAST_ENV=production`,
+      allowsReset && `${url} lets administrators discard all data, because of HOLDFAST_ALLOW_RESET`,
+    ]),
+  ],
   'mutual TLS': eachNode(({ security }, nowMs) => {
     if (security.certificateExpiresAtMs === undefined) return 'accepts connections without TLS';
     if (security.certificateExpiresAtMs <= nowMs) return 'has a certificate that has expired';

@@ -3,13 +3,24 @@ import { ClusterError } from '../cluster-error.ts';
 import { verifyCluster } from '../commands/audit-commands.ts';
 import type { Target } from '../connection.ts';
 import { HttpConnection } from '../http-connection.ts';
-import type { ApiKeyFacts, BackupFacts, ClusterFacts, ServerFacts } from './checklist.ts';
+import type { ApiKeyFacts, BackupFacts, ClusterFacts, GatewayFacts, ServerFacts } from './checklist.ts';
 
 /** Reads the facts from a gateway and the admin app, with the token of an administrator. Nothing is changed. */
 export function readClusterFacts(gateway: Target, admin: Target): ClusterFacts {
+  const [scheme, hosts] = gateway.url.split('://');
+  const gateways = hosts.split(',').map((host) => ({ ...gateway, url: `${scheme}://${host}` }));
   return {
     nowMs: Date.now(),
-    servers: once(() => Promise.all([probe(gateway, '/v1/cluster'), probe(admin, '/v1/nodes')])),
+    servers: once(() =>
+      Promise.all([...gateways.map((one) => probe(one, '/v1/cluster')), probe(admin, '/v1/nodes')]),
+    ),
+    gateways: () =>
+      Promise.all(
+        gateways.map(async (one) => ({
+          ...(await get<GatewayFacts>(one, '/v1/cluster/gateway')),
+          url: one.url,
+        })),
+      ),
     nodes: once(async () => {
       const { nodes } = await get<ClusterView>(admin, '/v1/nodes');
       if (nodes.length === 0) throw new Error('the admin app does not know the members yet');

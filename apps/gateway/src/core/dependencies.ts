@@ -30,6 +30,7 @@ export interface Dependencies {
   readonly jwts?: Pick<JwtTokens, 'settle'> | undefined;
   /** Default: there are no webhooks. */
   readonly webhooks?: Webhooks | undefined;
+  readonly isProduction?: boolean | undefined;
   /** Default: the cluster cannot be reset. */
   readonly reset?: ClusterReset | undefined;
   /** Default: the API of DynamoDB is not served. */

@@ -5,7 +5,7 @@ import { Controller, HttpCode, Post, Req } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import type { CallerClient } from '../../core/caller/caller-client.ts';
-import { Store } from '../../core/exchange/request-context.ts';
+import { getRequestContext, Store } from '../../core/exchange/request-context.ts';
 import { readDeadline } from '../../core/request-options.ts';
 import { DEADLINE, PROBLEMS } from '../openapi/parts.ts';
 
@@ -35,6 +35,8 @@ export class ResetController {
     @Store() client: CallerClient,
     @Req() request: FastifyRequest,
   ): Promise<z.output<typeof resultSchema>> {
-    return { baseline: await client.asAdministrator().reset.run({ deadlineMs: readDeadline(request) }) };
+    const baseline = await client.asAdministrator().reset.run({ deadlineMs: readDeadline(request) });
+    getRequestContext(request).noteChange({ action: 'cluster.reset', details: { baseline } });
+    return { baseline };
   }
 }

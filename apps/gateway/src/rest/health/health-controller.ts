@@ -1,11 +1,12 @@
-import { Public } from '@holdfast/access';
-import { Endpoint, Resource } from '@holdfast/http';
+import { type Authenticator, Public } from '@holdfast/access';
+import { Endpoint, findCredential, Resource } from '@holdfast/http';
 import { type Json, json, parameter, text } from '@holdfast/http/openapi';
 import { METRICS_CONTENT_TYPE, type MetricSource, scrape } from '@holdfast/telemetry';
 import { HoldfastError } from '@holdfast/wire';
-import { Controller, Get, Header, Inject, Query } from '@nestjs/common';
+import { Controller, Get, Header, Inject, Query, Req } from '@nestjs/common';
+import type { FastifyRequest } from 'fastify';
 import { Readiness } from '../../core/readiness.ts';
-import { METRIC_SOURCES } from '../../core/tokens.ts';
+import { AUTHENTICATOR, METRIC_SOURCES } from '../../core/tokens.ts';
 
 const STATUS: Json = {
   type: 'object',
@@ -20,6 +21,7 @@ export class HealthController {
   constructor(
     @Inject(Readiness) private readonly readiness: Readiness,
     @Inject(METRIC_SOURCES) private readonly sources: readonly MetricSource[],
+    @Inject(AUTHENTICATOR) private readonly authenticator: Authenticator,
   ) {}
 
   /** The process is alive. */
@@ -71,12 +73,21 @@ export class HealthController {
     operationId: 'getMetrics',
     summary: 'Metrics in the text format of Prometheus',
     description:
-      'Public, unless `HOLDFAST_METRICS_TOKEN` is set: then only that bearer token is accepted, and other requests get 401.',
+      'Public, unless `HOLDFAST_METRICS_TOKEN` is set: then only that bearer token is accepted, and other requests get 401. Without it, only administrators of the cluster see the names of tenants, keyspaces and queues.',
     responses: {
       200: { description: 'Metrics.', content: { 'text/plain': { schema: { type: 'string' } } } },
     },
   })
-  metrics(): string {
-    return scrape(this.sources);
+  async metrics(@Req() request: FastifyRequest): Promise<string> {
+    return scrape(this.sources, request.hasMetricsToken === true || (await this.#isAdministrator(request)));
+  }
+
+  /** The metrics matter most during an outage, so a token that cannot be checked only hides the names. */
+  async #isAdministrator({ headers, raw: { socket } }: FastifyRequest): Promise<boolean> {
+    try {
+      return (await this.authenticator.authenticate(findCredential(headers, socket))).mayCluster('admin');
+    } catch {
+      return false;
+    }
   }
 }

@@ -3067,6 +3067,13 @@ export type ChangeClusterBody = {
     readonly finalize?: true | undefined;
 };
 
+export type GetGatewayResult = {
+    /** It runs with `HOLDFAST_ENV=production`. */
+    readonly production: boolean;
+    /** It runs with `HOLDFAST_ALLOW_RESET`. */
+    readonly allowsReset: boolean;
+};
+
 export type ListRangesQuery = {
     /** Continue after the range with this id: `next` of the last answer. */
     readonly after?: number | undefined;

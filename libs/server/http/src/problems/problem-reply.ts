@@ -1,5 +1,5 @@
 import type { HoldfastError } from '@holdfast/wire';
-import type { FastifyReply, FastifyRequest } from 'fastify';
+import type { FastifyReply } from 'fastify';
 import { type MayRead, type Problem, PROBLEM_CONTENT_TYPE, toProblem, retryAfterSeconds } from './problem.ts';
 
 declare module 'fastify' {

@@ -61,3 +61,27 @@ it('writes durations as a histogram that counts every one of them', () => {
     '',
   ]);
 });
+
+it.each([
+  ['messages', 5],
+  ['age_seconds', 3],
+])('combines the series of %s for a reader that may not see names', (name, combined) => {
+  const samples = [
+    [2, 'shop', 'mail', 'ready'],
+    [3, 'shop', 'bills', 'ready'],
+    [1, 'lab', 'mail', 'dead'],
+  ] as const;
+  const metric = {
+    kind: 'gauge',
+    name,
+    help: '',
+    labels: ['keyspace', 'queue', 'state'],
+    read: () => samples,
+  } as const;
+  expect(
+    new MetricsText({ hidesNames: true }).add([metric], undefined).toString().split('\n').slice(2, -1),
+  ).toEqual([
+    `${name}{keyspace="other",queue="other",state="ready"} ${combined}`,
+    `${name}{keyspace="other",queue="other",state="dead"} 1`,
+  ]);
+});

@@ -1,7 +1,11 @@
-import type { Durations, Metric, Sample } from './metric.ts';
+import { OTHER_NAMES } from './bounded-names.ts';
+import type { Durations, Metric, MetricDescription, Sample } from './metric.ts';
 
 /** Upper bounds of the buckets in milliseconds: bounds of `Latencies`, one for each doubling from 250 us to 65 s. */
 const BOUNDS_MS: readonly number[] = Array.from({ length: 19 }, (_, i) => 2 ** i / 4);
+
+/** The labels whose values are names that users have chosen. */
+const NAME_LABELS: ReadonlySet<string> = new Set(['tenant', 'keyspace', 'queue']);
 
 /** Media type of the text that {@link MetricsText} writes. */
 export const METRICS_CONTENT_TYPE = 'text/plain; version=0.0.4; charset=utf-8';
@@ -14,6 +18,12 @@ export interface MetricSource {
 /** Writes metrics in the Prometheus text format, version 0.0.4. */
 export class MetricsText {
   readonly #lines: string[] = [];
+  readonly #hidesNames: boolean;
+
+  /** @param options.hidesNames for an anonymous reader: all tenants, keyspaces and queues count as {@link OTHER_NAMES} */
+  constructor({ hidesNames = false } = {}) {
+    this.#hidesNames = hidesNames;
+  }
 
   /** Adds each metric with the samples that `source` has now. */
   add<S>(metrics: readonly Metric<S>[], source: S): this {
@@ -29,7 +39,8 @@ export class MetricsText {
         const found = metric.read(source);
         const samples: Iterable<Sample> =
           found === undefined ? [] : typeof found === 'number' ? [[found]] : found;
-        for (const [value, ...values] of samples) {
+        const isHidden = this.#hidesNames && labels.some((label) => NAME_LABELS.has(label));
+        for (const [value, ...values] of isHidden ? withoutNames(metric, samples) : samples) {
           this.#lines.push(`${name}${braced(pairs(labels, values))} ${value}`);
         }
       }
@@ -55,6 +66,21 @@ export class MetricsText {
   toString(): string {
     return `${this.#lines.join('\n')}\n`;
   }
+}
+
+/** Combines the series that differ only in their names: ages by their maximum, and everything else by its sum. */
+function withoutNames(
+  { kind, name, labels = [] }: MetricDescription,
+  samples: Iterable<Sample>,
+): Iterable<Sample> {
+  const isAge = kind === 'gauge' && name.endsWith('_seconds');
+  const combined = new Map<string, Sample>();
+  for (const [value, ...values] of samples) {
+    const hidden = values.map((text, i) => (NAME_LABELS.has(labels[i]) ? OTHER_NAMES : text));
+    const [before = 0] = combined.get(hidden.join()) ?? [];
+    combined.set(hidden.join(), [isAge ? Math.max(before, value) : before + value, ...hidden]);
+  }
+  return combined.values();
 }
 
 function pairs(labels: readonly string[], values: readonly (string | number)[]): string {

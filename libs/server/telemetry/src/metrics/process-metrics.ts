@@ -113,9 +113,9 @@ export const PROCESS_METRICS: readonly Metric<ProcessWatch>[] = [
 
 let watch: ProcessWatch | undefined;
 
-/** The response to a scrape: the metrics of these sources, and those of the process. */
-export function scrape(sources: Iterable<MetricSource>): string {
-  const metrics = new MetricsText();
+/** The response to a scrape: the metrics of these sources, and those of the process. @param isTrusted the reader may see names */
+export function scrape(sources: Iterable<MetricSource>, isTrusted: boolean): string {
+  const metrics = new MetricsText({ hidesNames: !isTrusted });
   for (const source of sources) source.addTo(metrics);
   return metrics.add(PROCESS_METRICS, (watch ??= new ProcessWatch())).toString();
 }

@@ -20,6 +20,7 @@ LABEL org.opencontainers.image.title="Holdfast" \
 COPY --from=build /out/server /opt/holdfast
 # Numeric, so that Kubernetes can see that it is not root.
 USER 65532:65532
+ENV HOLDFAST_ENV=production
 ENV HOLDFAST_HTTP_HOST=0.0.0.0
 ENTRYPOINT ["/nodejs/bin/node", "/opt/holdfast/dist/holdfast.js"]
 

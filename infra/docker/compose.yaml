@@ -4,7 +4,8 @@
 #   docker compose --file infra/docker/compose.yaml up --build --wait
 #
 # Use the same wrapping key at every start: webhooks and DynamoDB credentials need it.
-# This is a development setup: the data nodes have no token and no TLS. For production, see docs/operations/tls.md.
+# This setup is for one machine: it has no TLS and no encryption at rest. For production, see docs/operations/tls.md.
+# Its Prometheus has no token, so it gets no names of tenants, keyspaces and queues.
 # The API is at http://127.0.0.1:7700, the dashboard at :7800, Grafana at :3000. compose.bullmq.yaml adds BullMQ.
 name: holdfast
 
@@ -21,11 +22,17 @@ x-data-node: &data-node
   <<: *process
   build: { context: ../.., dockerfile: infra/docker/Dockerfile, target: data-node }
 
+x-access: &access
+  HOLDFAST_NODE_TOKEN: ${HOLDFAST_ROOT_KEY:?export HOLDFAST_ROOT_KEY=$$(openssl rand -hex 32)}
+  HOLDFAST_ALLOW_INSECURE: plain-http,plain-tcp,unencrypted-disk,unencrypted-backups,open-metrics
+
 x-cluster: &cluster
+  <<: *access
   HOLDFAST_CLUSTER_ID: c0c0a0c0c0a0c0c0a0c0c0a0c0c0a0c0
   HOLDFAST_MEMBERS: 1=node-1:7711,2=node-2:7711,3=node-3:7711
 
 x-app: &app
+  <<: *access
   HOLDFAST_ROOT_KEY: ${HOLDFAST_ROOT_KEY:?export HOLDFAST_ROOT_KEY=$$(openssl rand -hex 32)}
   HOLDFAST_SEEDS: node-1:7711,node-2:7711,node-3:7711
 

@@ -25,6 +25,7 @@ import { requireOk, freePorts, until } from '@holdfast/launcher';
 const RUNTIME_IMAGE = 'localhost/runtime-base';
 const CLUSTER_ID = 'c0c0a0c0c0a0c0c0a0c0c0a0c0c0a0c0';
 const ROOT_KEY = 'a-root-key-that-only-this-trial-uses';
+const NODE_TOKEN = 'a-node-token-that-only-this-trial-uses';
 const NODE = '/nodejs/bin/node';
 /** Exits with 0 when the file system is read-only. */
 const WRITE_TO_ROOT = [
@@ -217,8 +218,13 @@ async function main(): Promise<void> {
   assemble();
   const [tcp, nodeHttp, gatewayHttp, adminHttp] = await freePorts(4);
   const gatewayUrl = `http://127.0.0.1:${gatewayHttp}`;
-  const access = { HOLDFAST_SEEDS: `127.0.0.1:${tcp}`, HOLDFAST_ROOT_KEY: ROOT_KEY };
+  const shared = {
+    HOLDFAST_NODE_TOKEN: NODE_TOKEN,
+    HOLDFAST_ALLOW_INSECURE: 'plain-http,plain-tcp,unencrypted-disk,unencrypted-backups,open-metrics',
+  };
+  const access = { ...shared, HOLDFAST_SEEDS: `127.0.0.1:${tcp}`, HOLDFAST_ROOT_KEY: ROOT_KEY };
   const node = await tryServer('data-node', {
+    ...shared,
     HOLDFAST_CLUSTER_ID: CLUSTER_ID,
     HOLDFAST_NODE_ID: '1',
     HOLDFAST_MEMBERS: `1=127.0.0.1:${tcp}`,

@@ -1,4 +1,5 @@
 import { expect, it } from 'vitest';
+import { podSettingsSchema } from './pod/pod-settings.ts';
 import { settingsSchema } from './settings.ts';
 
 const valid = {
@@ -59,6 +60,28 @@ it('requires a token in production', () => {
   };
   expect(settingsSchema.safeParse(production).error?.issues).toMatchObject([{ path: ['nodeToken'] }]);
   expect(settingsSchema.safeParse({ ...production, nodeToken: 'a-token-of-this-test' }).success).toBe(true);
+});
+
+it.each([
+  { listenHost: '0.0.0.0' },
+  { listenHost: '::' },
+  { address: '192.0.2.1:7711' },
+  { members: '1=127.0.0.1:7711,2=node-2:7711' },
+  { members: '2=127.0.0.1.example.com:7711' },
+])('requires a token to listen beyond loopback: %o', (change) => {
+  const open = { ...valid, ...change, allowInsecure: 'plain-tcp' };
+  expect(settingsSchema.safeParse(open).error?.issues).toMatchObject([{ path: ['nodeToken'] }]);
+  expect(settingsSchema.safeParse({ ...open, nodeToken: 'a-token-of-this-test' }).success).toBe(true);
+});
+
+it('requires a token of a pod', () => {
+  const pod = {
+    ...valid,
+    podName: 'holdfast-0',
+    podAddresses: 'holdfast-{ordinal}.nodes:7711',
+    replicasUrl: 'https://kubernetes/scale',
+  };
+  expect(podSettingsSchema.safeParse(pod).error?.issues).toMatchObject([{ path: ['nodeToken'] }]);
 });
 
 it('reads compression level by level', () => {

@@ -1,3 +1,4 @@
+import { type Address, isLoopback, parseHost } from '@holdfast/io';
 import {
   addressSetting,
   clusterIdSetting,
@@ -40,21 +41,30 @@ export function requireProtections<S extends ProtectionSettings>(): z.core.$ZodC
   ];
 }
 
-/** A refinement: nodes need a token in production, and where clients need one. */
-export function protectsNodes(settings: {
-  readonly env: 'development' | 'production';
-  readonly nodeToken?: readonly string[] | undefined;
-  readonly clientToken?: readonly string[] | undefined;
-}): boolean {
-  const { env, nodeToken = [], clientToken } = settings;
-  return nodeToken.length > 0 || (env !== 'production' && clientToken === undefined);
+/**
+ * A refinement: only a node for development that no other machine can reach may run without a token.
+ *
+ * @param address at which the node is reached; undefined if the settings lack it, which another check reports
+ */
+export function protectsNodes(
+  settings: {
+    readonly env: 'development' | 'production';
+    readonly nodeToken?: readonly string[] | undefined;
+    readonly clientToken?: readonly string[] | undefined;
+    readonly listenHost?: string | undefined;
+  },
+  address: Address | undefined,
+): boolean {
+  const { env, nodeToken = [], clientToken, listenHost = address && parseHost(address) } = settings;
+  const isLocal = listenHost === undefined || isLoopback(listenHost);
+  return nodeToken.length > 0 || (isLocal && env !== 'production' && clientToken === undefined);
 }
 
 /** The error for {@link protectsNodes}. */
 export const UNPROTECTED_NODES = {
   path: ['nodeToken'],
   message:
-    'required with HOLDFAST_ENV=production and with a client token: otherwise any process that reaches this node could connect as a node',
+    'required to listen beyond loopback, with HOLDFAST_ENV=production, and with a client token: otherwise any process that reaches this node could read and write all data',
 };
 
 /** The configuration of a data node: `nodeId` is set by `HOLDFAST_NODE_ID`, and so on. */
@@ -135,7 +145,7 @@ export const settingsSchema = z
     nodeToken: listSetting(nodeTokenSetting)
       .optional()
       .describe(
-        'Shared secret that connecting processes must present. Accepts a list during rotation; this node presents the first. Default: no authentication. Read it from a file with HOLDFAST_NODE_TOKEN_FILE.',
+        'Shared secret that connecting processes must present. Accepts a list during rotation; this node presents the first. Required unless the node listens on loopback only. Read it from a file with HOLDFAST_NODE_TOKEN_FILE.',
       ),
     clientToken: listSetting(nodeTokenSetting)
       .optional()
@@ -232,7 +242,14 @@ export const settingsSchema = z
     ...logSettings,
   })
   .refine(isWholeTls, WHOLE_TLS)
-  .refine(protectsNodes, UNPROTECTED_NODES)
+  .refine(
+    (settings) =>
+      protectsNodes(
+        settings,
+        settings.address ?? settings.members.find(({ id }) => id === settings.nodeId)?.value,
+      ),
+    UNPROTECTED_NODES,
+  )
   .check(...requireProtections())
   .refine(
     ({ nodeId, members, join, seeds }) =>

@@ -67,6 +67,11 @@ describe.each(processes)('%s', (_, service) => {
     expect(portsOf(service)).toContain(String(httpPort));
     for (const port of service.ports ?? []) expect(port).toBe(`127.0.0.1:${httpPort}:${httpPort}`);
   });
+
+  it('has an image that refuses to start without a protection, unless that is waived', () => {
+    const { HOLDFAST_ALLOW_INSECURE: _waived, ...environment } = environmentOf(service);
+    expect(() => readSettings(SCHEMAS[target], environment)).toThrow('HOLDFAST_ALLOW_INSECURE');
+  });
 });
 
 it('every data node is the member of its name, and has a volume of its own', () => {

@@ -1,7 +1,7 @@
 import { isWholeTls, millisecondsSetting, WHOLE_TLS } from '@holdfast/service';
 import { z } from 'zod';
 import { protectsNodes, requireProtections, settingsSchema, UNPROTECTED_NODES } from '../settings.ts';
-import { isAddressPattern } from './pod-places.ts';
+import { isAddressPattern, PodPlaces } from './pod-places.ts';
 
 const {
   nodeId: _id,
@@ -41,7 +41,10 @@ export const podOnlySettings = {
 export const podSettingsSchema = z
   .object({ ...podOnlySettings, ...common })
   .refine(isWholeTls, WHOLE_TLS)
-  .refine(protectsNodes, UNPROTECTED_NODES)
+  .refine(
+    (settings) => protectsNodes(settings, new PodPlaces(settings.podAddresses).getAddress(0)),
+    UNPROTECTED_NODES,
+  )
   .check(...requireProtections());
 
 export type PodSettings = z.output<typeof podSettingsSchema>;

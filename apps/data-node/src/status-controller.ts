@@ -3,7 +3,6 @@ import type { NodeActivity, NodeReport } from '@holdfast/service';
 import type { Node } from '@holdfast/store';
 import { METRICS_CONTENT_TYPE, type MetricSource, scrape } from '@holdfast/telemetry';
 import { Controller, Get, Header, HttpCode, HttpException, Inject, Req } from '@nestjs/common';
-import type { FastifyRequest } from 'fastify';
 import { keyHeat, nodeActivity, type Seal } from './node-activity.ts';
 import { nodeReport, type Protections } from './node-report.ts';
 import type { Readiness } from './readiness/readiness.ts';
@@ -73,7 +72,7 @@ export class StatusController {
   @Get('metrics')
   @HttpCode(200)
   @Header('content-type', METRICS_CONTENT_TYPE)
-  metrics(@Req() { hasMetricsToken }: FastifyRequest): string {
-    return scrape(this.#sources, hasMetricsToken === true);
+  metrics(@Req() { hasMetricsToken }: { readonly hasMetricsToken: boolean }): string {
+    return scrape(this.#sources, hasMetricsToken);
   }
 }

@@ -148,7 +148,7 @@ const operations = Object.entries(PATHS).flatMap(([path, item]) =>
 );
 
 const ABSENT =
-  /api-keys|credentials|secrets|tokens|usage|audit|cluster|feeds|leases|locks|elections|queues|schedules|rate-limits|webhooks|migrations/;
+  /api-keys|credentials|secrets|tokens|usage|audit|cluster(?!\/gateway)|feeds|leases|locks|elections|queues|schedules|rate-limits|webhooks|migrations/;
 const targetOf = (path: string): string => path.replaceAll(/\{\w+\}/g, 'x');
 
 let app: NestFastifyApplication;

@@ -189,7 +189,7 @@ it('follows no redirect, keeps the id through retries and a redrive, and counts 
   expect(
     requests.map(({ method, path, body, headers }) => [method, path, body, headers['webhook-id']]),
   ).toEqual(Array(3).fill(['POST', '/hook?token=t', '1', requests[0].headers['webhook-id']]));
-  const metrics = await (await fetch(`${cluster.gatewayUrl}/metrics`)).text();
+  const metrics = (await cluster.http.request('GET', '/metrics')).body.toString();
   for (const sample of ['outcome="failed"} 2', 'outcome="delivered"} 1'])
     expect(metrics).toContain(`holdfast_webhook_requests_total{keyspace="default",queue="moved",${sample}`);
 });

@@ -72,6 +72,7 @@ describe('a caller without grants', () => {
         { idempotencyKey: utf8('k'), request: {}, permit: (caller) => caller.permitCluster('admin') },
         async () => 1,
       ),
+    describeGateway: (client) => client.describeGateway(),
     asMonitor: (client) => client.asMonitor(),
     asAdministrator: (client) => client.asAdministrator(),
   };

@@ -574,7 +574,6 @@ describe('changes', () => {
     const direct = async (...args: readonly string[]): Promise<void> => {
       const { code, err } = await command(args, {
         ...cluster.nodesEnvironment,
-        HOLDFAST_TOKEN: '',
         USER: 'ada',
       });
       expect(code, err).toBe(0);

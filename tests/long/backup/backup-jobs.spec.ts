@@ -86,7 +86,7 @@ describe('backups as jobs', () => {
     const backup = async (...args: readonly string[]): Promise<string> => {
       const program = [join(ROOT, 'apps/cli/bin/holdfast.js'), 'backup', ...args];
       const { stdout, stderr } = await promisify(execFile)(process.execPath, program, {
-        env: cluster.nodesEnvironment,
+        env: { ...process.env, ...cluster.nodesEnvironment },
       });
       return stdout + stderr;
     };

@@ -3,7 +3,7 @@
  * documentation in both languages, the scenarios of its Python client, and its adapters.
  */
 import { execFile } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { delimiter, join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, it } from 'vitest';
@@ -30,6 +30,13 @@ beforeAll(() => {
     rmSync(join(tree, '.holdfast', name), { force: true });
     symlinkSync(join(ROOT, '.holdfast', name), join(tree, '.holdfast', name));
   }
+  // The tests of 0.1.0 present no token to data nodes. A single process gives its node one; the launcher of 0.1.0 does not.
+  const framework = join(tree, 'tests', 'framework', 'launched-cluster.ts');
+  const source = readFileSync(framework, 'utf8');
+  writeFileSync(
+    framework,
+    source.replace(', isSingle = false } = options;', ' } = options, isSingle = false;'),
+  );
 });
 
 it.each(FILES)('pass %s', async (file) => {

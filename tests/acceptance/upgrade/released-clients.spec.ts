@@ -30,12 +30,12 @@ beforeAll(() => {
     rmSync(join(tree, '.holdfast', name), { force: true });
     symlinkSync(join(ROOT, '.holdfast', name), join(tree, '.holdfast', name));
   }
-  // The tests of 0.1.0 present no token to data nodes. A single process gives its node one; the launcher of 0.1.0 does not.
+  // The tests of 0.1.0 present no token to their shared process. A single process requires one; the nodes that 0.1.0 launches do not.
   const framework = join(tree, 'tests', 'framework', 'launched-cluster.ts');
   const source = readFileSync(framework, 'utf8');
   writeFileSync(
     framework,
-    source.replace(', isSingle = false } = options;', ' } = options, isSingle = false;'),
+    source.replace('isSingle: true,', ''),
   );
 });
 

@@ -1,7 +1,14 @@
 import { isKeyspaceName, type KeyspaceRecord } from '@holdfast/catalog';
 import type { KeyspaceInfo } from '@holdfast/client';
 import { EMPTY_BYTES, fromHex, type KeyspaceId, toHex, utf8 } from '@holdfast/io';
-import { HoldfastError, isInternalKeyspace, isStagingKeyspace, OpKind, RestoreFlag } from '@holdfast/wire';
+import {
+  HoldfastError,
+  isInternalKeyspace,
+  isStagingKeyspace,
+  keyspaceNotFound,
+  OpKind,
+  RestoreFlag,
+} from '@holdfast/wire';
 import type { BackupInfo } from './backup-info.ts';
 import { withClusterTime } from './cluster/cluster-time.ts';
 import { mergeReplicas } from './cluster/leaderless-rows.ts';
@@ -22,8 +29,8 @@ import {
   selectedBlocks,
   selectedRows,
 } from './restore/backed-up-rows.ts';
-import { warnOfCompanion } from './restore/companion-warning.ts';
 import { KeyspaceReplacement, type RestoreMode } from './restore/keyspace-replacement.ts';
+import { RestoredCompanion } from './restore/restored-companion.ts';
 import { backedUpIndexes, buildIndexes, currentIndexes, hasClaims } from './restore/restored-indexes.ts';
 import { currentSchema, restoreSchema } from './restore/restored-schemas.ts';
 import { createStaging, removeStaging, copySettings, stagingName } from './restore/staging.ts';
@@ -291,22 +298,42 @@ class RestoreRun {
     }
     const selection = await this.#selection(source, utf8(prefix));
     const target = await this.#target(to);
-    await warnOfCompanion(world, selection, system, this.#options);
     this.#targetId = this.#from?.target ?? target?.id ?? 0;
     if (target !== undefined && target.id !== this.#targetId && target.id !== this.#from?.into) {
       const detail = `${to} has been replaced since the interrupted attempt, which may have taken effect: begin a new restore if you still want it`;
       throw new HoldfastError('HF_CONFLICT', { detail, outcome: 'unknown', retryable: false });
     }
+    const found = await RestoredCompanion.find(world, selection, system, signal);
+    // A copy or a prefix must not repeat the work of the original, and a keyspace that has its queues keeps them.
+    const returns =
+      to === keyspace &&
+      prefix === '' &&
+      (target === undefined || (target.replication === 'raft' && (await found?.isMissingIn(target))));
+    const companion = returns === true ? found : undefined;
     const revision =
       target === undefined
-        ? await this.#staged(selection, to, undefined, mode, system)
+        ? await this.#staged(selection, to, undefined, mode, system, companion)
         : await this.#intoExisting(selection, target, mode, system);
+    if (target !== undefined && companion !== undefined) await this.#addCompanion(companion, to);
     // After the switch of an interrupted attempt, only the backup tells what the keyspace had.
     const before = target?.id === this.#targetId ? target : { ...source, name: to };
     if (this.#targetId === 0 && to !== keyspace) return revision;
     const ended = this.#targetId === 0 ? listEndedWithKeyspace(system, to, world.clock.wallMs()) : [];
     this.attention = [...ended, ...(await finishKeyspace(world, before, signal))];
     return revision;
+  }
+
+  /** @param name of a keyspace in use, which has the restored rows */
+  async #addCompanion(companion: RestoredCompanion, name: string): Promise<void> {
+    try {
+      const target = await this.#world.client.keyspaces.describe(name, { signal: this.#options.signal });
+      if (target === undefined) throw keyspaceNotFound(name);
+      await companion.restoreInto(target);
+    } catch (cause) {
+      if (!(cause instanceof HoldfastError)) throw cause;
+      const detail = `${name} has the rows, but not all its messages, schedules and feeds (${cause.detail ?? cause.info.title}): resume the restore`;
+      throw new HoldfastError(cause.code, { detail, outcome: 'unknown', cause });
+    }
   }
 
   async #intoExisting(
@@ -473,6 +500,7 @@ class RestoreRun {
     target: KeyspaceInfo | undefined,
     mode: RestoreMode,
     { indexes, schemas }: SystemRows,
+    companion?: RestoredCompanion,
   ): Promise<number> {
     const world = this.#world;
     const keyspaces = world.client.keyspaceAdmin;
@@ -530,6 +558,7 @@ class RestoreRun {
         // Otherwise a read from one replica could miss a row after the switch.
         else await mergeReplicas(world, into as KeyspaceId, signal);
         await restoreSchema(world, into, schema, signal);
+        await companion?.restoreInto(staging);
         await keyspaces.publish(staging, name, target?.id);
       } else {
         const both = { target: kept, staging };

@@ -42,6 +42,7 @@ import { Directory, type InternalKeyspaces } from './rows/directory.ts';
 import { JobSchedules } from './schedules/job-schedules.ts';
 import { SCHEDULE_SOURCE } from './schedules/schedule-source.ts';
 import { Schedules } from './schedules/schedules.ts';
+import { CompanionRestore } from './companion-restore.ts';
 import { FeedRecovery } from './feeds/feed-recovery.ts';
 
 type Result<Method extends keyof Coordination> = ReturnType<Coordination[Method]>;
@@ -50,6 +51,7 @@ type Result<Method extends keyof Coordination> = ReturnType<Coordination[Method]
 export class Coordinator implements Coordination {
   /** The change logs for the streams of DynamoDB. They have no routes of their own. */
   readonly changeLogs: ChangeLogs;
+  readonly companionRestore: CompanionRestore;
   readonly feedRecovery: FeedRecovery;
   readonly jobSchedules: JobSchedules;
   readonly ownedProducers: OwnedProducers;
@@ -87,6 +89,7 @@ export class Coordinator implements Coordination {
       audit,
     );
     this.jobSchedules = new JobSchedules(transport, keyspaces, random, audit);
+    this.companionRestore = new CompanionRestore(transport, keyspaces);
     this.feedRecovery = new FeedRecovery(transport, keyspaces);
     this.ownedProducers = new OwnedProducers(transport, keyspaces);
     this.#feeds = new Feeds(this.#directory, schemas, audit);

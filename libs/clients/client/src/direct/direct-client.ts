@@ -21,6 +21,7 @@ import {
 } from '@holdfast/control';
 import {
   type ChangeLogs,
+  type CompanionRestore,
   type FeedRecovery,
   type Coordinator,
   type HoldReaper,
@@ -162,6 +163,11 @@ export class DirectClient extends Client {
   /** For the streams of DynamoDB. @internal */
   get changeLogs(): ChangeLogs {
     return this.#coordinator.changeLogs;
+  }
+
+  /** For restores. @internal */
+  get companionRestore(): CompanionRestore {
+    return this.#coordinator.companionRestore;
   }
 
   /** For backups and restores. @internal */

@@ -67,21 +67,51 @@ export async function planContinuation(
   });
   const resume = async (feed: FeedRecord): Promise<void> => {
     const rows = caughtUp.get(feed);
-    if (rows !== undefined) {
-      const revision = await retrying(world, signal, (options) => feedRecovery.findRevision(feed, options));
-      // A restore omits expired rows, and rows also end behind a fence. Their events would be missing.
-      if (
-        !rows.mayEnd ||
-        rows.count === (await countRows(world, feed, revision, signal).catch(unlessUnreadable))
-      )
-        return retrying(world, signal, (options) => feedRecovery.advance(feed, revision, options));
-    }
-    await retrying(world, signal, (options) => feedRecovery.fail(feed, options));
+    const revision = rows && (await findContinuation(world, feed, rows, signal));
+    await retrying(world, signal, (options) =>
+      revision === undefined
+        ? feedRecovery.fail(feed, options)
+        : feedRecovery.advance(feed, revision, options),
+    );
   };
   return {
     keyspaces: new Set(Array.from(caughtUp.keys(), ({ checkpoint }) => checkpoint.keyspaceId)),
     resume: () => each(feeds, FEEDS_AT_ONCE, resume),
   };
+}
+
+/**
+ * The checkpoint with which a feed of a backup continues in a staging keyspace that has all its rows, and that nobody else writes.
+ *
+ * @returns undefined if events would be missing
+ */
+export async function continueInCopy(
+  world: BackupWorld,
+  feed: FeedRecord,
+  state: RestoredState,
+  copy: Pick<KeyspaceRecord, 'id' | 'name'>,
+  signal: Signal,
+): Promise<FeedRecord['checkpoint'] | undefined> {
+  if (feed.checkpoint.copyFrom !== undefined || !(await isCaughtUpAt(world, feed, state, signal)))
+    return undefined;
+  const rows = await countBackedUpRows(world, feed, state, signal);
+  const moved = { ...feed, keyspace: copy.name, checkpoint: { ...feed.checkpoint, keyspaceId: copy.id } };
+  const revision = await findContinuation(world, moved, rows, signal);
+  return revision === undefined ? undefined : { ...moved.checkpoint, revision };
+}
+
+/** The present revision, unless rows are missing: a restore omits expired ones, and rows also end behind a fence. */
+async function findContinuation(
+  world: BackupWorld,
+  feed: FeedRecord,
+  rows: FollowedRows,
+  signal: Signal,
+): Promise<number | undefined> {
+  const { feedRecovery } = world.client;
+  const revision = await retrying(world, signal, (options) => feedRecovery.findRevision(feed, options));
+  if (!rows.mayEnd) return revision;
+  const count = await countRows(world, feed, revision, signal).catch(unlessUnreadable);
+  return count === rows.count ? revision : undefined;
 }
 
 /** After the restore of one keyspace. A feed would notice the replacement by itself, but not at once, and not while it is blocked. */

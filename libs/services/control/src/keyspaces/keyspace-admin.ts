@@ -156,6 +156,17 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     throw new HoldfastError('HF_CONFLICT');
   }
 
+  /** As {@link openCompanion}, also for a staging keyspace that will get a free name, and so keeps its companion. */
+  async openRestoredCompanion(
+    { name, id }: Pick<KeyspaceInfo, 'name' | 'id'>,
+    options: CallOptions,
+  ): Promise<void> {
+    const owner = await this.#read(name, options);
+    if (owner?.record.id !== id || owner.record.state !== 'active') throw keyspaceNotFound(name);
+    if (!(await this.#open(companionName(owner.record), owner, options)))
+      throw new HoldfastError('HF_CONFLICT');
+  }
+
   /** Whether the internal keyspace is usable. It is created only while `owner` is unchanged, so no deletion misses it. */
   async #open(name: string, owner: Stored | undefined, options: CallOptions): Promise<boolean> {
     const existing = await this.#readInternal(name, options);

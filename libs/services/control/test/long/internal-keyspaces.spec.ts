@@ -168,21 +168,18 @@ describe('a backup with internal keyspaces', () => {
     expect((await source.run(verifyBackup(source.world, { depth: 'restored' }))).problems).toEqual([]);
   });
 
-  it('leaves them alone when one keyspace is restored, and says so', async () => {
+  it('leaves them alone when one keyspace is rolled back', async () => {
     const { source, companion } = await backedUp();
-    const warnings: string[] = [];
     const restore = (keyspace: string, to = keyspace): Promise<unknown> =>
       source.run(
         restoreBackup(source.world, {
           part: { keyspace, to },
           rollback: true,
-          onWarning: (warning) => void warnings.push(warning),
         }),
       );
     await source.run(source.client.execute({ kind: OpKind.delete, keyspace: companion, key }));
     await restore('default');
     await restore('jobs');
-    expect(warnings).toEqual([expect.stringContaining('queues, locks and rate limits of jobs')]);
     expect(await source.run(has(source.client, companion))).toBe(false);
     await expect(restore(companion, 'copy')).rejects.toMatchObject(NOT_FOUND);
     await expect(restore('jobs', LEASES_KEYSPACE)).rejects.toMatchObject({ code: 'HF_KEYSPACE_INVALID' });

@@ -5,7 +5,15 @@ import { HoldfastError } from '@holdfast/wire';
 import type { Call } from '../rows/call.ts';
 import type { Draft } from '../rows/draft.ts';
 import type { Place } from '../rows/keys.ts';
-import { type ProducerId, type ProducerKind, toEntry, toOwnerEntry } from './producer-rows.ts';
+import {
+  type DefinitionRow,
+  type OwnedProducer,
+  type ProducerId,
+  type ProducerKind,
+  toEntry,
+  toOwnerEntry,
+  toRows,
+} from './producer-rows.ts';
 
 const SCOPES = ['keyspace', 'cluster'] as const;
 type Scope = (typeof SCOPES)[number];
@@ -53,6 +61,14 @@ export async function countProducer(
     for (const place of listCounters(id, scope, old?.owner).slice(1)) draft.increment(place, -1);
   };
   await Promise.all(SCOPES.map(admit));
+}
+
+/** Writes the definition of a producer with its entries in the registry. */
+export function register(draft: Draft, id: ProducerId, row: DefinitionRow<unknown>): Draft {
+  const { keyspace, owner } = row;
+  if (owner !== undefined)
+    draft.put(toOwnerEntry(id, owner), { ...id, keyspace, owner: owner.id } satisfies OwnedProducer);
+  return draft.put(toRows(id).definition, row).put(toEntry(id), owner ?? null);
 }
 
 /** Removes a producer from the registry and from the counts. @param scopes without `keyspace` if that has been deleted */

@@ -6,10 +6,9 @@ import { checkInteger, checkName, MESSAGE_BYTES_MAX, MESSAGES_MAX } from '../lim
 import type { Call } from '../rows/call.ts';
 import type { Directory } from '../rows/directory.ts';
 import { Draft } from '../rows/draft.ts';
-import { countProducer, unregister } from './producer-counts.ts';
+import { countProducer, register, unregister } from './producer-counts.ts';
 import {
   type DefinitionRow,
-  type OwnedProducer,
   type ProducerId,
   type ProducerKind,
   type ProducerReading,
@@ -117,10 +116,8 @@ export class Producers<Definition, Checkpoint> {
       await this.#directory.openProducers(call);
       await countProducer(draft, { kind: this.#kind, id, owner }, old, call);
       const row = { keyspace, definition, owner, pauseReason: undefined };
-      draft.put(rows.definition, row).put(toEntry(id), owner ?? null);
+      register(draft, id, row);
       if (old?.owner !== undefined && old.owner.id !== owner?.id) draft.delete(toOwnerEntry(id, old.owner));
-      if (owner !== undefined)
-        draft.put(toOwnerEntry(id, owner), { ...id, keyspace, owner: owner.id } satisfies OwnedProducer);
       this.#record(draft, change?.verb ?? 'set', id.name, row);
       if (checkpoint !== undefined)
         draft.check(rows.progress, old?.progressRevision ?? false).put(rows.progress, { checkpoint });

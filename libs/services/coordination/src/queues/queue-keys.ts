@@ -31,7 +31,7 @@ export const Lane = {
   claim: 'hc',
   /** Written by the deletion of the last feed. The queue has only events until `enqueued` gets a later revision. */
   released: 'hr',
-  /** By deduplication id: the index of the message. It expires at the end of the window. */
+  /** By deduplication id: an {@link Accepted}. It expires at the end of the window. */
   accepted: 'i',
   /** By the `overflow` of a message and a number: a part of its body, as UTF-8. */
   overflow: 'v',
@@ -69,6 +69,9 @@ export interface Parked {
  * whose current message has left the queue.
  */
 export type InboxEntry = UncommittedMessage | string;
+
+/** The index of a message of the transaction that has written the row. A restore writes the whole id. */
+export type Accepted = number | MessageId;
 
 const TIME_DIGITS = 12;
 /** The hexadecimal digits of a message's number within its group, in keys. */
@@ -156,6 +159,11 @@ export class QueueKeys {
 
 function toSortableId({ revision, index }: MessageId): string {
   return atRevision('', revision) + toSortable(index, INDEX_DIGITS);
+}
+
+/** The id of the message that has taken a deduplication id. */
+export function toAcceptedId({ value, revision }: Pick<Row<Accepted>, 'value' | 'revision'>): MessageId {
+  return typeof value === 'number' ? { revision, index: value } : value;
 }
 
 /** Completes a message that lacks its revision with that of its row. */

@@ -1,6 +1,6 @@
 import { assert } from '@holdfast/io';
 import type { NewMessage } from '@holdfast/transport';
-import { badRequest, HoldfastError, VALUE_BYTES_MAX } from '@holdfast/wire';
+import { badRequest, HoldfastError, VALUE_BYTES_MAX, wallMsOfRevision } from '@holdfast/wire';
 import { MESSAGE_BYTES_MAX } from '../limits.ts';
 import type { Draft } from '../rows/draft.ts';
 import { hashName, type Place } from '../rows/keys.ts';
@@ -49,6 +49,11 @@ export class QueueWriter {
     return this.#inbox.length > 0;
   }
 
+  /** The number of steps and of entries of the inbox so far. */
+  get steps(): number {
+    return this.draft.success.length + this.#inbox.length;
+  }
+
   /** @param bytes the size of the body, from `checkMessage` */
   enqueue(given: NewMessage, index: number, bytes: number, origin?: Origin): void {
     const {
@@ -92,6 +97,24 @@ export class QueueWriter {
     for (const [i, row] of listOverflowRows(this.#keys, message.overflow).entries())
       this.draft.putBytes(row, wholeBody.subarray(i * VALUE_BYTES_MAX, (i + 1) * VALUE_BYTES_MAX));
     this.#count('overflowBytes', wholeBody.length);
+  }
+
+  /** Adds a message of a backup with its id, its attempts and its due time. The caller writes its overflow rows. */
+  restore(message: Message, isDead = false): void {
+    if (message.source === undefined && !this.draft.refusals.some(Boolean))
+      refuseFeedQueue(this.draft, this.#keys);
+    this.#count('enqueued', 1);
+    this.#count('overflowBytes', readOverflowBytes(message.overflow));
+    if (isDead) {
+      this.draft.put(this.#keys.dead(message), message);
+      this.#count('dead', 1);
+      return;
+    }
+    // The inbox calculates the due time from the revision, and adds a millisecond to a delay.
+    const { dueMs, revision } = message;
+    const delayMs =
+      dueMs === undefined ? message.delayMs : Math.max(0, dueMs - wallMsOfRevision(revision) - 1);
+    this.#block({ ...message, delayMs, dueMs: undefined });
   }
 
   /** The timer of a delivery that was extended stays, and is dropped when it is due. */

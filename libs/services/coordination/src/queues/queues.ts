@@ -45,7 +45,7 @@ import {
   parseReceipt,
   receiptStale,
 } from './message.ts';
-import { type Parked, QueueKeys } from './queue-keys.ts';
+import { type Accepted, type Parked, QueueKeys, toAcceptedId } from './queue-keys.ts';
 import { QueueReceiver } from './queue-receiver.ts';
 import { DEDUPLICATION_MS_DEFAULT, QueueWriter } from './queue-writer.ts';
 import { listMessages, readStats } from './inspection.ts';
@@ -245,9 +245,8 @@ export class Queues {
     const keys = await this.find(queue, call);
     const marker = keys.in('accepted', deduplicationId);
     for (;;) {
-      const accepted = await call.read<number>(marker);
-      const found =
-        accepted && (await findMessage(keys, { revision: accepted.revision, index: accepted.value }, call));
+      const accepted = await call.read<Accepted>(marker);
+      const found = accepted && (await findMessage(keys, toAcceptedId(accepted), call));
       const writer = new QueueWriter(new Draft().check(marker, accepted?.revision ?? false), keys);
       if (found?.row !== undefined) changeWaiting(writer, found, undefined);
       writer.enqueue({ ...message, deduplicationId: undefined }, 0, bytes);
@@ -295,7 +294,7 @@ export class Queues {
     if (succeeded) this.committed(keys, writer);
     const id = succeeded
       ? { revision, index: 0 }
-      : { revision: results[0].revision, index: parseValue<number>(results[0].value) };
+      : toAcceptedId({ revision: results[0].revision, value: parseValue<Accepted>(results[0].value) });
     return { id: formatMessageId(id), isDuplicate: !succeeded };
   }
 

@@ -13,7 +13,7 @@ import {
   SCHEDULE_BODY_BYTES_MAX,
 } from '../limits.ts';
 import { refuseOwnerKey } from '../producers/owner-key.ts';
-import { toOwnerInfo } from '../producers/producer-rows.ts';
+import { type ProducerKind, toOwnerInfo } from '../producers/producer-rows.ts';
 import { type Audit, Producers } from '../producers/producers.ts';
 import { refuseFeedQueue } from '../queues/feed-claim.ts';
 import { checkMessage, formatMessageId } from '../queues/message.ts';
@@ -28,6 +28,13 @@ import { createMessage, isBlocked, readCheckpoint, type ScheduleRecord } from '.
 import { QueueWriter } from '../queues/queue-writer.ts';
 import type { Queues } from '../queues/queues.ts';
 
+/** The name and the limits of schedules as producers. */
+export const SCHEDULE_KIND: ProducerKind = {
+  name: SCHEDULE_SOURCE.kind,
+  perKeyspaceMax: KEYSPACE_SCHEDULES_MAX,
+  perClusterMax: CLUSTER_SCHEDULES_MAX,
+};
+
 /** The requests for schedules. `SCHEDULE_SOURCE` enqueues their messages. */
 export class Schedules {
   readonly #directory: Directory;
@@ -38,9 +45,7 @@ export class Schedules {
     this.#directory = directory;
     this.#producers = new Producers(
       {
-        name: SCHEDULE_SOURCE.kind,
-        perKeyspaceMax: KEYSPACE_SCHEDULES_MAX,
-        perClusterMax: CLUSTER_SCHEDULES_MAX,
+        ...SCHEDULE_KIND,
         describe: ({ cron, timeZone, body }) => ({ cron, time_zone: timeZone, ...describeBody?.(body) }),
       },
       directory,

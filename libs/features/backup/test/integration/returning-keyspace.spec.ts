@@ -1,0 +1,167 @@
+import { createBackup, DirectoryStore, restoreBackup } from '@holdfast/backup';
+import { HoldfastError } from '@holdfast/client';
+import { SimDisk } from '@holdfast/sim';
+import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
+import { describe, expect, it } from 'vitest';
+
+const WAIT_MS_MAX = 600_000;
+const DAY_MS = 86_400_000;
+const LARGE = 'x'.repeat(600_000);
+
+class World extends BackupCluster {
+  constructor(seed = 1, objects = new DirectoryStore(new SimDisk({ seed }), '/backups')) {
+    super(seed, objects);
+    this.objects = objects;
+  }
+
+  run(work) {
+    return this.settle(this.client.ready(WAIT_MS_MAX).then(work), WAIT_MS_MAX);
+  }
+
+  /** Receives and acknowledges until the queue has nothing ready. */
+  async drain(keyspace, name) {
+    const queue = this.client.keyspace(keyspace).queue(name);
+    const all = [];
+    for (;;) {
+      const messages = await queue.receive({ maxMessages: 100, waitMs: 3000 });
+      if (messages.length === 0) return all;
+      all.push(...messages.map(({ id, body }) => ({ id, body })));
+      await Promise.all(messages.map((message) => message.acknowledge()));
+    }
+  }
+}
+
+/** Messages in every state, a schedule, and a feed with two events. */
+async function fill({ client }, name) {
+  const shop = client.keyspace(name);
+  const mail = shop.queue('mail');
+  await shop.feeds.put('search', { queue: 'changes' });
+  await shop.schedules.put('report', { cron: '@yearly', queue: 'reports', body: { n: 1 } });
+  await mail.enqueue('dead', { maxAttempts: 1 });
+  await (await mail.receive())[0].retry();
+  const ready = [];
+  for (const body of ['g1', 'g2', 'g3'])
+    ready.push({ id: (await mail.enqueue(body, { group: 'g' })).id, body });
+  await mail.receive({ waitMs: 3000, visibilityMs: DAY_MS / 2 });
+  const delayed = await mail.enqueue('later', { delayMs: DAY_MS });
+  const once = await mail.enqueue('once', { deduplicationId: 'd', deduplicationMs: DAY_MS });
+  ready.push({ id: once.id, body: 'once' });
+  for (let i = 0; i < 250; i++) ready.push({ id: (await mail.enqueue(i)).id, body: i });
+  await shop.set('large', { text: LARGE });
+  await shop.atomic().set('orders/1', { cents: 1 }).enqueue(shop.queue('placed'), 'order').commit();
+  while ((await shop.feeds.get('search')).events < 2);
+  return { ready, delayed, once };
+}
+
+async function expectReturned(world, name, { ready, delayed, once }) {
+  const shop = world.client.keyspace(name);
+  const mail = shop.queue('mail');
+  expect(await mail.enqueue('twice', { deduplicationId: 'd' })).toEqual({ id: once.id, isDuplicate: true });
+  const received = await world.drain(name, 'mail');
+  const inGroup = ({ body }) => /^g/.test(body);
+  expect(received.filter(inGroup)).toEqual(ready.filter(inGroup));
+  expect(received.filter((one) => !inGroup(one))).toEqual(ready.filter((one) => !inGroup(one)));
+  expect(await mail.stats()).toMatchObject({ ready: 0, inFlight: 0, delayed: 1, dead: 1 });
+  expect(await mail.cancel(delayed.id)).toMatchObject({ isChanged: true });
+  expect((await world.drain(name, 'placed')).map(({ body }) => body)).toEqual(['order']);
+  const events = (await world.drain(name, 'changes')).map(({ body }) => body);
+  expect(events.map(({ key }) => key)).toEqual(['large', 'orders/1']);
+  expect(events[0].new.value.text).toBe(LARGE);
+  await expect(shop.queue('changes').enqueue('forged')).rejects.toMatchObject({ code: 'HF_FORBIDDEN' });
+  expect(await shop.schedules.get('report')).toMatchObject({ cron: '@yearly', queue: 'reports' });
+}
+
+async function backUpAndDelete(world) {
+  await world.client.keyspaces.create('shop');
+  const filled = await fill(world, 'shop');
+  await createBackup(world.backups);
+  await world.client.keyspaces.delete('shop');
+  return filled;
+}
+
+describe('a deleted keyspace', () => {
+  const part = { keyspace: 'shop' };
+
+  it('returns with its messages and its schedules, and its feed continues', async () => {
+    const world = new World();
+    await world.run(async () => {
+      const filled = await backUpAndDelete(world);
+      expect((await restoreBackup(world.backups, { part })).attention).toEqual([]);
+      await expectReturned(world, 'shop', filled);
+      await world.client.keyspace('shop').set('orders/2', { cents: 2 });
+      expect((await world.drain('shop', 'changes')).map(({ body }) => body.key)).toEqual(['orders/2']);
+
+      await restoreBackup(world.backups, { part, rollback: true });
+      expect(await world.drain('shop', 'placed')).toEqual([]);
+    });
+  });
+
+  it('leaves them out of a copy', async () => {
+    const world = new World();
+    await world.run(async () => {
+      await backUpAndDelete(world);
+      await restoreBackup(world.backups, { part: { ...part, to: 'copy' } });
+      expect(await world.drain('copy', 'placed')).toEqual([]);
+      expect(await world.client.keyspace('copy').schedules.get('report')).toBeUndefined();
+    });
+  });
+
+  it('adds them once to a new keyspace of its name, also if the restore is interrupted', async () => {
+    const world = new World();
+    await world.run(async () => {
+      const filled = await backUpAndDelete(world);
+      await world.client.keyspaces.create('shop');
+      const shop = world.client.keyspace('shop');
+      await shop.queue('placed').enqueue('new');
+      await shop.schedules.put('report', { cron: '@yearly', queue: 'reports', body: { n: 2 } });
+
+      // Each attempt loses its backup at a later read.
+      let checkpoint;
+      let restored;
+      let interruptions = 0;
+      for (let readsMax = 1; restored === undefined; readsMax++) {
+        let reads = 0;
+        const objects = new Proxy(world.objects, {
+          get: (store, member) =>
+            typeof store[member] !== 'function'
+              ? store[member]
+              : (...args) => {
+                  if (member === 'get' && String(args[0]).includes('part') && ++reads > readsMax)
+                    throw new HoldfastError('HF_CANCELLED');
+                  return store[member](...args);
+                },
+        });
+        const options = { part, checkpoint, onCheckpoint: async (saved) => void (checkpoint = saved) };
+        restored = await restoreBackup({ ...world.backups, objects }, options).catch((error) => {
+          if (/not all its messages/.test(error.message)) interruptions++;
+          else expect(error.code).toBe('HF_CANCELLED');
+        });
+      }
+      expect(interruptions).toBeGreaterThan(1);
+      expect(restored.attention).toMatchObject([{ command: 'holdfast feed restart search --keyspace shop' }]);
+      await restoreBackup(world.backups, { part, overwrite: true });
+
+      expect((await shop.queue('placed').stats()).ready).toBe(2);
+      const [first, second] = await shop.queue('placed').receive({ maxMessages: 2 });
+      await second.acknowledge();
+      await first.retry({ delayMs: 0 });
+      await expectReturned(world, 'shop', filled);
+      expect((await shop.schedules.get('report')).body).toEqual({ n: 2 });
+    });
+  });
+});
+
+it('the default keyspace of another cluster gets the messages beside its own', async () => {
+  const source = new World();
+  const [filled, { id: backup }] = await source.run(async () => [
+    await fill(source, 'default'),
+    await createBackup(source.backups),
+  ]);
+  const target = new World(2, source.objects);
+  await target.run(async () => {
+    await target.client.keyspace('default').queue('own').enqueue(1);
+    await restoreBackup(target.backups, { backup, part: { keyspace: 'default' } });
+    await expectReturned(target, 'default', filled);
+    expect(await target.drain('default', 'own')).toHaveLength(1);
+  });
+});

@@ -4,6 +4,8 @@ import { join } from 'node:path';
 import type { Client } from '@holdfast/client';
 import { until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
+import { command } from '../../framework/command.ts';
+import { Http } from '../../framework/http.ts';
 import { WAIT_MS_MAX, LaunchedCluster, SHORT_JOB_LEASE } from '../../framework/launched-cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 
@@ -68,4 +70,46 @@ it('everything comes back into an empty cluster by a job, while an admin process
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
+});
+
+it('a half-applied statement returns paused, and continues with its first NOW()', async () => {
+  const rows = 3000;
+  await using source = await LaunchedCluster.start({ isSingle: true });
+  const backups = join(source.directory, 'manual');
+  const holdfast = async ({ gatewayUrl, adminUrl, rootKey }, ...args) => {
+    const variables = { HOLDFAST_URL: gatewayUrl, HOLDFAST_ADMIN: adminUrl, HOLDFAST_TOKEN: rootKey };
+    const { code, out, err } = await command([...args, '--json'], variables);
+    expect(code, err).toBe(0);
+    return JSON.parse(out);
+  };
+  await using before = await source.connect('http://');
+  for (let i = 0; i < rows; i += 1000)
+    await before.keyspace('default').setMany(Array.from({ length: 1000 }, (_, j) => [`${i + j}`, { n: 0 }]));
+  // The rate limit keeps the job open.
+  const { key } = await before.access.createKey({
+    tenant: 'acme',
+    grants: [{ keyspace: 'default', role: 'write' }],
+    limits: { requestsPerSecond: 20 },
+  });
+  const parameters = { query: 'UPDATE default SET n = n + 1, at = NOW() WHERE TRUE', batch_size: 100 };
+  const started = await new Http(source.adminUrl, key).request('POST', '/v1/jobs', {
+    body: JSON.stringify({ kind: 'statement', parameters }),
+    headers: { 'content-type': 'application/json' },
+  });
+  const { id } = started.json;
+  const listStates = async (db) => (await db.query('SELECT n, at FROM default GROUP BY n, at')).rows;
+  await until('a batch is done', WAIT_MS_MAX, async () => (await listStates(before)).length > 1);
+  await holdfast(source, 'backup', 'create', '--to', backups);
+
+  await using target = await LaunchedCluster.start({ isSingle: true });
+  const { attention } = await holdfast(target, 'backup', 'restore', '--from', backups);
+  expect(attention).toContainEqual(expect.objectContaining({ command: `holdfast job retry ${id}` }));
+  await using after = await target.connect('http://');
+  const halfApplied = await listStates(after);
+  expect(halfApplied.map(({ n }) => n).toSorted()).toEqual([0, 1]);
+  expect(await holdfast(target, 'job', 'retry', id)).toMatchObject({
+    state: 'done',
+    result: { changed: rows },
+  });
+  expect(await listStates(after)).toEqual(halfApplied.filter(({ n }) => n === 1));
 });

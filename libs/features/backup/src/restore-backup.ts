@@ -35,6 +35,7 @@ import { backedUpIndexes, buildIndexes, currentIndexes, hasClaims } from './rest
 import { currentSchema, restoreSchema } from './restore/restored-schemas.ts';
 import { createStaging, removeStaging, copySettings, stagingName } from './restore/staging.ts';
 import { TouchedKeys } from './restore/touched-keys.ts';
+import { listUnfinishedJobs } from './restore/unfinished-jobs.ts';
 import { valueKind, writeAtOnce, writeRows } from './restore/write-rows.ts';
 import type { BackupWorld, Json } from './task.ts';
 import type { Attention } from './restore/attention.ts';
@@ -278,7 +279,7 @@ class RestoreRun {
     const state = { chain: this.#chain, revision: this.#revision, keyspaces: system.keyspaces };
     const revision = await cluster.close(
       system,
-      secrets,
+      [...secrets, ...listUnfinishedJobs(system, this.#world.clock.wallMs()).flatMap(({ rows }) => rows)],
       () => planContinuation(this.#world, state, signal),
       onWarning,
     );

@@ -314,7 +314,7 @@ export class ClusterRestore {
    * Opens the cluster for writes, and waits until all indexes are complete. A keyspace with a unique index stays fenced until all
    * its rows have their claims, because the index would accept a duplicate of a row without them. Can be repeated.
    *
-   * @param last records that must not take effect in a partly restored cluster: webhooks and API keys. One that the cluster has stays
+   * @param last records that must not take effect in a partly restored cluster: webhooks, API keys and jobs. One that the cluster has stays
    * @returns the revision from which on all data are readable
    */
   async close(

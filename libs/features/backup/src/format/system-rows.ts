@@ -19,7 +19,7 @@ import {
   WEBHOOK_PREFIX,
 } from '@holdfast/catalog';
 import type { AbortSignalLike } from '@holdfast/client';
-import { decodeUtf8, utf8, decodeJsonObject } from '@holdfast/io';
+import { decodeUtf8, utf8 } from '@holdfast/io';
 import { isInternalKeyspace } from '@holdfast/wire';
 import type { Manifest } from './manifest.ts';
 import { type PartSource, rowsAt } from './row-stream.ts';
@@ -27,8 +27,8 @@ import { readStoredValue, type StoredValue } from './stored-value.ts';
 
 /** The restored metadata of a cluster. The members are those of the new cluster. */
 export interface SystemRows {
-  /** The jobs of the kind `statement` that had not ended, and had rows left. Jobs are not restored. */
-  readonly unfinishedStatements: readonly UnfinishedStatement[];
+  /** The records of jobs, and the checkpoints of their statements. */
+  readonly jobs: readonly SystemRow[];
   /** Including the internal ones. */
   readonly keyspaces: readonly KeyspaceRecord[];
   readonly indexes: readonly IndexRecord[];
@@ -46,19 +46,13 @@ export interface SystemRows {
   readonly webhooks: readonly SystemRow[];
 }
 
-export interface UnfinishedStatement {
-  readonly id: string;
-  readonly query: string;
-  /** The parameter `from` of a job for the remaining rows; undefined if that is all of them. */
-  readonly from: string | undefined;
-}
-
 export interface SystemRow extends StoredValue {
   readonly key: Uint8Array;
 }
 
 const API_KEYS = 'api-key/';
-const JOB_CHECKPOINTS = 'job-checkpoint/';
+export const JOBS = 'job/';
+export const JOB_CHECKPOINTS = 'job-checkpoint/';
 const KEYSPACE_ENDS = 'ended-keyspace/';
 const COUNTERS = [KEYSPACE_COUNTER_KEY, INDEX_COUNTER_KEY].map((key) => decodeUtf8(key));
 
@@ -77,8 +71,7 @@ export async function systemRowsAt(
   const dynamoDbCredentials: SystemRow[] = [];
   const keyspaceEnds: SystemRow[] = [];
   const governance: SystemRow[] = [];
-  const statements: UnfinishedStatement[] = [];
-  const checkpoints = new Map<string, { readonly next?: string | null } | undefined>();
+  const jobs: SystemRow[] = [];
   const use = (row: { readonly key: Uint8Array; readonly value: Uint8Array }): undefined => {
     const name = decodeUtf8(row.key) ?? '';
     const stored = readStoredValue(row.value);
@@ -102,12 +95,8 @@ export async function systemRowsAt(
       governance.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(KEYSPACE_ENDS)) {
       if (decodeKeyspaceEnd(stored.value).endedMs > 0) keyspaceEnds.push({ key: utf8(name), ...stored });
-    } else if (name.startsWith('job/')) {
-      const { id = '', kind, endedAtMs, parameters }: StoredJob = decodeJsonObject(stored.value) ?? {};
-      if (kind === 'statement' && endedAtMs === undefined)
-        statements.push({ id, query: parameters?.query ?? '', from: parameters?.from });
-    } else if (name.startsWith(JOB_CHECKPOINTS)) {
-      checkpoints.set(name.slice(JOB_CHECKPOINTS.length), decodeJsonObject(stored.value));
+    } else if (name.startsWith(JOBS) || name.startsWith(JOB_CHECKPOINTS)) {
+      jobs.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(WEBHOOK_PREFIX)) {
       webhooks.push({ key: utf8(name), ...stored });
     }
@@ -127,10 +116,7 @@ export async function systemRowsAt(
     dynamoDbCredentials,
     keyspaceEnds,
     governance,
-    unfinishedStatements: statements.flatMap(({ id, query, from }) => {
-      const next = checkpoints.get(id)?.next;
-      return next === null ? [] : { id, query, from: next === undefined ? from : `base64url:${next}` };
-    }),
+    jobs,
     webhooks:
       webhooks.length === 0
         ? []
@@ -147,12 +133,4 @@ function filterVisible(
   if (state === 'active') return staging === undefined ? [record] : [];
   const next = successor === undefined ? undefined : records.get(successor);
   return next === undefined ? [] : [{ ...next, name, origin, staging: undefined, fenced: undefined }];
-}
-
-/** The members that are read here of the record of a job. */
-interface StoredJob {
-  readonly id?: string;
-  readonly kind?: string;
-  readonly endedAtMs?: number;
-  readonly parameters?: { readonly query?: string; readonly from?: string };
 }

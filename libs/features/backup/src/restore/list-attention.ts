@@ -3,12 +3,13 @@ import { HoldfastError } from '@holdfast/wire';
 import { type KeyspaceRecord, companionName } from '@holdfast/catalog';
 import { failReplacedFeeds, listFeeds } from '../cluster/feed-continuation.ts';
 import { retrying } from '../cluster/retry.ts';
-import type { SystemRows, UnfinishedStatement } from '../format/system-rows.ts';
+import type { SystemRows } from '../format/system-rows.ts';
 import type { BackupWorld, TaskOptions } from '../task.ts';
-import { type Attention, formatCommand } from './attention.ts';
+import type { Attention } from './attention.ts';
 import { listAffectedMigrations } from './affected-migrations.ts';
 import { listEndedStream, listFailedFeeds, listStoppedSchedules } from './stopped-producers.ts';
 import { listLostSecrets } from './lost-secrets.ts';
+import { listUnfinishedJobs } from './unfinished-jobs.ts';
 
 /** What needs attention after a restore of everything, in the order in which the commands are to be run. */
 export async function finishCluster(
@@ -33,7 +34,7 @@ export async function finishCluster(
     ...(apiKeys
       ? []
       : await listStoppedSchedules(world.client).catch(unchecked('Schedules', 'holdfast schedule list'))),
-    ...system.unfinishedStatements.map(describeStatement),
+    ...listUnfinishedJobs(system, world.clock.wallMs()).map(({ attention }) => attention),
     ...(await listAffectedMigrations(world, 'cluster', signal).catch(
       unchecked('Migrations', 'holdfast migrate --dry-run'),
     )),
@@ -74,14 +75,5 @@ function unchecked(subject: string, command: string): (error: unknown) => readon
   return (error) => {
     if (!(error instanceof HoldfastError)) throw error;
     return [{ kind: 'unchecked', problem: `${subject} could not be checked (${error.code}).`, command }];
-  };
-}
-
-function describeStatement({ id, query, from }: UnfinishedStatement): Attention {
-  const operands = [`query=${query}`, ...(from === undefined ? [] : [`from=${from}`])];
-  return {
-    kind: 'job',
-    problem: `The statement of the job ${id} was unfinished, and jobs are not restored. The command changes the remaining rows. Remove its comment sign, and run it only once.`,
-    command: `# ${formatCommand('holdfast job start statement', operands)}`,
   };
 }

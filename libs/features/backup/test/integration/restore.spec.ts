@@ -286,9 +286,9 @@ describe('a restore into a new cluster', () => {
           'api-key/ab': {},
           ...Object.fromEntries(['1', '2', '3'].map((id) => [`job/${id}`, job(id)])),
           'job/4': { ...job('4'), endedAtMs: 1 },
-          'job/5': { ...job('5'), parameters: { ...job('5').parameters, from: 'base64url:YQ' } },
-          'job-checkpoint/2': { next: 'azUwMA' },
-          'job-checkpoint/4': { next: 'azUwMA' },
+          'job/5': { ...job('5'), endedAtMs: 1 },
+          'job-checkpoint/2': { next: 'azUwMA', changed: 500 },
+          'job-checkpoint/4': { next: 'azUwMA', changed: 500 },
           'job-checkpoint/3': { next: null },
         }))
           await source.client.execute({
@@ -310,11 +310,10 @@ describe('a restore into a new cluster', () => {
           { name: 'of-ab', owner: { id: 'ab' }, failure: apiKeys ? undefined : 'its API key does not exist' },
           { name: 'of-root', failure: undefined },
         ]);
-        const start = "# holdfast job start statement 'query=DELETE FROM a WHERE TRUE'";
         expect(attention.filter(({ kind }) => kind === 'job').map(({ command }) => command)).toEqual([
-          start,
-          `${start} from=base64url:azUwMA`,
-          `${start} from=base64url:YQ`,
+          'holdfast job retry 1',
+          'holdfast job retry 2',
+          '# holdfast job retry 4',
         ]);
         expect(attention.some(({ command }) => command.includes('holdfast job schedule set of-ab'))).toBe(
           !apiKeys,

@@ -1,0 +1,57 @@
+/**
+ * A statement job that has rows left returns with its checkpoint, so that it continues with its first `NOW()`. It returns stopped,
+ * because its owner can have cancelled it since the backup. Other jobs can simply be started again, and are not restored.
+ */
+import { decodeJsonObject, decodeUtf8, utf8 } from '@holdfast/io';
+import { JOB_CHECKPOINTS, JOBS, type SystemRow, type SystemRows } from '../format/system-rows.ts';
+import { type Attention, formatCommand } from './attention.ts';
+
+/** As long as the admin app keeps a job that has ended, in milliseconds. */
+const KEPT_MS = 30 * 86_400_000;
+
+/** The members that are read here of the record of a job, and of its checkpoint. */
+interface StoredJob {
+  readonly id?: string;
+  readonly kind?: string;
+  readonly endedAtMs?: number;
+  readonly parameters?: { readonly query?: string };
+}
+interface StoredCheckpoint {
+  readonly next?: string | null;
+  readonly changed?: number;
+}
+
+export interface UnfinishedJob {
+  /** The checkpoint precedes the record. */
+  readonly rows: readonly SystemRow[];
+  readonly attention: Attention;
+}
+
+/** The open statement jobs, and those that have failed or were cancelled after a part of their changes. */
+export function listUnfinishedJobs({ jobs }: SystemRows, nowMs: number): readonly UnfinishedJob[] {
+  const byKey = new Map(jobs.map((row) => [decodeUtf8(row.key) ?? '', row]));
+  return Array.from(byKey).flatMap(([key, row]) => {
+    const job: StoredJob = decodeJsonObject(row.value) ?? {};
+    if (!key.startsWith(JOBS) || job.kind !== 'statement') return [];
+    const { id = '', endedAtMs, parameters } = job;
+    const checkpoint = byKey.get(JOB_CHECKPOINTS + id);
+    const { next, changed = 0 }: StoredCheckpoint = (checkpoint && decodeJsonObject(checkpoint.value)) ?? {};
+    if (next === null || (endedAtMs !== undefined && changed === 0)) return [];
+    const message = 'A restore has paused the job. Retry it to continue.';
+    const paused = {
+      state: 'cancelled',
+      endedAtMs: nowMs,
+      error: { code: 'HF_CANCELLED', message, atMs: nowMs },
+    };
+    const value = endedAtMs === undefined ? utf8(JSON.stringify({ ...job, ...paused })) : row.value;
+    const rows = [...(checkpoint === undefined ? [] : [checkpoint]), { ...row, value }];
+    return {
+      rows: rows.map((one) => ({ ...one, expiresAtMs: Math.max(one.expiresAtMs, nowMs + KEPT_MS) })),
+      attention: {
+        kind: 'job',
+        problem: `The job ${id} ${endedAtMs === undefined ? 'is paused' : 'had stopped'} after it has changed ${changed} rows with ${JSON.stringify(parameters?.query)}. The command changes the remaining ones.`,
+        command: `${endedAtMs === undefined ? '' : '# '}${formatCommand('holdfast job retry', [id])}`,
+      },
+    };
+  });
+}

@@ -96,7 +96,7 @@ it('a half-applied statement returns paused, and continues with its first NOW()'
     body: JSON.stringify({ kind: 'statement', parameters }),
     headers: { 'content-type': 'application/json' },
   });
-  const { id } = started.json;
+  const { id } = JSON.parse(started.body.toString());
   const listStates = async (db) => (await db.query('SELECT n, at FROM default GROUP BY n, at')).rows;
   await until('a batch is done', WAIT_MS_MAX, async () => (await listStates(before)).length > 1);
   await holdfast(source, 'backup', 'create', '--to', backups);

@@ -97,7 +97,7 @@ it('a half-applied statement returns paused, and continues with its first NOW()'
     headers: { 'content-type': 'application/json' },
   });
   const { id } = JSON.parse(started.body.toString());
-  const listStates = async (db) => (await db.query('SELECT n, at FROM default GROUP BY n, at')).rows;
+  const listStates = (db) => db.query('SELECT n, at FROM default GROUP BY n, at').all();
   await until('a batch is done', WAIT_MS_MAX, async () => (await listStates(before)).length > 1);
   await holdfast(source, 'backup', 'create', '--to', backups);
 

@@ -142,10 +142,10 @@ async function begin(
   const catalog = await readCatalog(world, signal);
   const { identity, markerName } = await resolveOwnIdentity(world, catalog, { signal, onWarning });
   const previous = catalog.entries.findLast((entry) => entry.identity === identity);
-  if (previous?.encrypted === true && world.cipher === undefined)
-    onWarning?.(
-      `This backup is not encrypted, because no key was given, but the previous one (${previous.id}) is.`,
-    );
+  if (previous?.encrypted === true && world.cipher === undefined) {
+    const detail = `the previous backup in this place (${previous.id}) is encrypted, and no key was given: give one, or choose another place`;
+    throw new HoldfastError('HF_BAD_REQUEST', { detail });
+  }
   const found = incremental === true ? chooseBase(catalog, identity, deriveKeyId(world)) : undefined;
   const base = typeof found === 'string' ? undefined : found;
   const { hold, now: revision } = await RetentionHold.take(

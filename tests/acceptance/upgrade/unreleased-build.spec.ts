@@ -20,7 +20,10 @@ const variablesOf = ({ gatewayUrl, adminUrl, rootKey }: LaunchedCluster): Record
 });
 
 async function runOldCommand(cluster: LaunchedCluster, ...args: string[]): Promise<void> {
-  const { code, out, err } = await commandOfBuild(build, args, variablesOf(cluster));
+  const { code, out, err } = await commandOfBuild(build, args, {
+    ...variablesOf(cluster),
+    HOLDFAST_CLIENT_TOKEN: cluster.rootKey,
+  });
   expect(code, out + err).toBe(0);
 }
 

@@ -99,10 +99,29 @@ it('a half-applied statement returns paused, and continues with its first NOW()'
   const { id } = JSON.parse(started.body.toString());
   const listStates = (db) => db.query('SELECT n, at FROM default GROUP BY n, at').all();
   await until('a batch is done', WAIT_MS_MAX, async () => (await listStates(before)).length > 1);
-  await holdfast(source, 'backup', 'create', '--to', backups);
+  const backup = await holdfast(source, 'backup', 'create', '--to', backups);
+
+  await holdfast(source, 'job', 'cancel', id);
+  const rolledBack = await holdfast(
+    source,
+    'backup',
+    'restore',
+    backups,
+    '--keyspace',
+    'default',
+    '--rollback',
+  );
+  expect(rolledBack.attention).toMatchObject([{ kind: 'job', problem: expect.stringContaining(id) }]);
 
   await using target = await LaunchedCluster.start({ isSingle: true });
-  const { attention } = await holdfast(target, 'backup', 'restore', '--from', backups);
+  const { attention } = await holdfast(
+    target,
+    'backup',
+    'restore',
+    backups,
+    '--from-cluster',
+    backup.identity,
+  );
   expect(attention).toContainEqual(expect.objectContaining({ command: `holdfast job retry ${id}` }));
   await using after = await target.connect('http://');
   const halfApplied = await listStates(after);

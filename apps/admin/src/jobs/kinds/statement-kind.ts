@@ -32,7 +32,7 @@ const parameters = z.strictObject({
     .regex(/^base64url:[\w-]+$/)
     .refine(isWholeEncoding, 'is not base64url without padding, and may have been cut short')
     .optional()
-    .describe('The first key to cover, as base64url:….'),
+    .describe('The first key to cover, as base64url:…. A restore prints it for a job that it has ended.'),
   keyspace: z.string().optional().describe('Set by the cluster: the keyspace that the statement changes.'),
   keyspace_ids: z
     .record(z.string(), z.int())

@@ -14,7 +14,7 @@ interface StoredJob {
   readonly id?: string;
   readonly kind?: string;
   readonly endedAtMs?: number;
-  readonly parameters?: { readonly query?: string };
+  readonly parameters?: { readonly query?: string; readonly keyspace?: string };
 }
 interface StoredCheckpoint {
   readonly next?: string | null;
@@ -25,6 +25,10 @@ export interface UnfinishedJob {
   /** The checkpoint precedes the record. */
   readonly rows: readonly SystemRow[];
   readonly attention: Attention;
+  /** The keyspace that it changes. */
+  readonly keyspace: string | undefined;
+  /** For the restore of that keyspace alone, in which the job cannot continue; undefined before its first change. */
+  readonly ofKeyspace: Attention | undefined;
 }
 
 /** The open statement jobs, and those that have failed or were cancelled after a part of their changes. */
@@ -45,11 +49,21 @@ export function listUnfinishedJobs({ jobs }: SystemRows, nowMs: number): readonl
     };
     const value = endedAtMs === undefined ? utf8(JSON.stringify({ ...job, ...paused })) : row.value;
     const rows = [...(checkpoint === undefined ? [] : [checkpoint]), { ...row, value }];
+    const query = parameters?.query ?? '';
     return {
+      keyspace: parameters?.keyspace,
+      ofKeyspace:
+        changed === 0
+          ? undefined
+          : {
+              kind: 'job',
+              problem: `The job ${id} had changed only ${changed} of the restored rows. The command changes the others, with a new NOW(). Remove its comment sign, and run it only once.`,
+              command: `# ${formatCommand('holdfast job start statement', [`query=${query}`, `from=base64url:${next}`])}`,
+            },
       rows: rows.map((one) => ({ ...one, expiresAtMs: Math.max(one.expiresAtMs, nowMs + KEPT_MS) })),
       attention: {
         kind: 'job',
-        problem: `The job ${id} ${endedAtMs === undefined ? 'is paused' : 'had stopped'} after it has changed ${changed} rows with ${JSON.stringify(parameters?.query)}. The command changes the remaining ones.`,
+        problem: `The job ${id} ${endedAtMs === undefined ? 'is paused' : 'had stopped'} after it has changed ${changed} rows with ${JSON.stringify(query)}. The command changes the remaining ones.`,
         command: `${endedAtMs === undefined ? '' : '# '}${formatCommand('holdfast job retry', [id])}`,
       },
     };

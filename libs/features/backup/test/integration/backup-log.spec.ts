@@ -213,7 +213,7 @@ it(
 );
 
 it(
-  'restores and continues an encrypted log past a backup that was made without the key',
+  'refuses a backup without the key, and continues an encrypted log past one that an earlier release has made',
   FULL_SCALE_ONLY,
   async () => {
     const cluster = new RepositoryCluster(1);
@@ -223,12 +223,16 @@ it(
     await log.caughtUp();
     const warnings: string[] = [];
     const options = { onWarning: (text: string) => void warnings.push(text) };
-    const keyless = await cluster.run(createBackup(world, options));
+    await expect(cluster.run(createBackup(world))).rejects.toThrow('is encrypted, and no key was given');
+    const objects = new Proxy(world.objects, {
+      get: (store, member) =>
+        member === 'list'
+          ? (prefix) => store.list(prefix === 'manifests/' ? 'none/' : prefix)
+          : store[member].bind(store),
+    });
+    const keyless = await cluster.run(createBackup({ ...world, objects }));
     expect(await cluster.run(removeBackups(world, keyless, { last: 1 }, options))).toEqual({ removed: [] });
-    expect(warnings).toEqual([
-      expect.stringContaining('is not encrypted'),
-      expect.stringContaining('so it stays'),
-    ]);
+    expect(warnings).toEqual([expect.stringContaining('so it stays')]);
     const [atMs] = await work(cluster, 1, 100);
     await log.caughtUp();
     await log.stop();

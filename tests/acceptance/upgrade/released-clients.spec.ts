@@ -33,10 +33,7 @@ beforeAll(() => {
   // The tests of 0.1.0 present no token to their shared process. A single process requires one; the nodes that 0.1.0 launches do not.
   const framework = join(tree, 'tests', 'framework', 'launched-cluster.ts');
   const source = readFileSync(framework, 'utf8');
-  writeFileSync(
-    framework,
-    source.replace('isSingle: true,', ''),
-  );
+  writeFileSync(framework, source.replace('isSingle: true,', ''));
 });
 
 it.each(FILES)('pass %s', async (file) => {

@@ -22,12 +22,8 @@ export {
 } from './repository/needed-keys.ts';
 export type { KeepRules } from './retention/kept-backups.ts';
 export { deleteBackups, removeBackups, type RemovedBackups } from './retention/remove-backups.ts';
-export {
-  restoreBackup,
-  type RestoreBackupOptions,
-  type RestoredBackup,
-  type RestoredPart,
-} from './restore-backup.ts';
+export { restoreBackup, type RestoredBackup } from './restore-backup.ts';
+export type { RestoreBackupOptions, RestoredPart } from './restore/restore-request.ts';
 export type { BackupWorld, ChosenBackup, Json, Progress, TaskOptions } from './task.ts';
 export {
   verifyBackup,

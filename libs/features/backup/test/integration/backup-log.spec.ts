@@ -71,6 +71,13 @@ function segments({ bucket }: RepositoryCluster): readonly string[] {
   return [...bucket.keys()].filter((name) => name.startsWith('log/')).sort();
 }
 
+/** A backup without a key after an encrypted one, as 0.1.0 has made them. */
+function createKeyless(world) {
+  const list = (prefix) => world.objects.list(prefix === 'manifests/' ? 'none/' : prefix);
+  const get = (store, member) => (member === 'list' ? list : store[member].bind(store));
+  return createBackup({ ...world, objects: new Proxy(world.objects, { get }) });
+}
+
 it(
   'restores any moment since the oldest backup, across merges, a killed process and retention',
   FULL_SCALE_ONLY,
@@ -224,13 +231,7 @@ it(
     const warnings: string[] = [];
     const options = { onWarning: (text: string) => void warnings.push(text) };
     await expect(cluster.run(createBackup(world))).rejects.toThrow('is encrypted, and no key was given');
-    const objects = new Proxy(world.objects, {
-      get: (store, member) =>
-        member === 'list'
-          ? (prefix) => store.list(prefix === 'manifests/' ? 'none/' : prefix)
-          : store[member].bind(store),
-    });
-    const keyless = await cluster.run(createBackup({ ...world, objects }));
+    const keyless = await cluster.run(createKeyless(world));
     expect(await cluster.run(removeBackups(world, keyless, { last: 1 }, options))).toEqual({ removed: [] });
     expect(warnings).toEqual([expect.stringContaining('so it stays')]);
     const [atMs] = await work(cluster, 1, 100);
@@ -335,7 +336,7 @@ it.each(['nothing', 'a gap', 'a part of the log', 'a part of the backup', 'encry
     const newest = await cluster.run(createBackup(logWorld));
     const ids = [newest.id];
     if (obstacle === 'encryption') {
-      await cluster.run(createBackup(world));
+      await cluster.run(createKeyless(world));
       ids.push(oldest.id);
     }
     await work(cluster, 1, 100);

@@ -58,7 +58,7 @@ async function expectReturned(world, name, { ready, delayed, once }) {
   const mail = shop.queue('mail');
   expect(await mail.enqueue('twice', { deduplicationId: 'd' })).toEqual({ id: once.id, isDuplicate: true });
   const received = await world.drain(name, 'mail');
-  const inGroup = ({ body }) => /^g/.test(body);
+  const inGroup = ({ body }) => String(body).startsWith('g');
   expect(received.filter(inGroup)).toEqual(ready.filter(inGroup));
   expect(received.filter((one) => !inGroup(one))).toEqual(ready.filter((one) => !inGroup(one)));
   expect(await mail.stats()).toMatchObject({ ready: 0, inFlight: 0, delayed: 1, dead: 1 });

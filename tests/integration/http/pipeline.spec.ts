@@ -163,7 +163,7 @@ describe('POST /v1/pipeline', () => {
     const lines = await send(requests, await createToken('together'));
     expect(lines.map(({ status }) => status)).toEqual([200, 403, 200]);
     expect(parseBody(await cluster.http.request('GET', '/v1/usage?tenant=together'))).toMatchObject({
-      total: { requests: 3, bytes_in: 15 },
+      total: { requests: 3, bytes_in: JSON.stringify({ requests }).length },
     });
   });
 

@@ -73,7 +73,6 @@ export class CallerHandle {
       page: async (request) => {
         const page = await statements.page(request);
         this.#work.spendOperations(1 + page.rows.length / PER_OPERATION.returned);
-        this.spendReads(page.reads ?? 0);
         return page;
       },
     };

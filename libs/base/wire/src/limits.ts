@@ -42,6 +42,9 @@ export const IDEMPOTENCY_WINDOW_MS = 24 * 60 * 60 * 1000;
  * call, and longer than proxies repeat it.
  */
 export const IDEMPOTENCY_BRIEF_WINDOW_MS = 5 * 60 * 1000;
+
+/** Larger responses to transactions are not stored for repetitions, only that the transaction was applied. Bytes. */
+export const RECORD_PAYLOAD_BYTES_MAX = 64 * 1024;
 /** Explanation of an error, in bytes of UTF-8. Longer ones are truncated. */
 export const DETAIL_BYTES_MAX = 512;
 /** A keyspace's name, in bytes of UTF-8. */

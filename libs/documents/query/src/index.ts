@@ -64,6 +64,7 @@ export { QueryError } from './language/query-error.ts';
 export { listResultColumns } from './language/result-columns.ts';
 export { QUERY_CHARS_MAX, TEXT_STEPS, TokenStream } from './language/token-stream.ts';
 export { type Token, tokenize } from './language/token.ts';
+export { PAGE_READS_MAX } from './coordinator/read-meter.ts';
 export { EMPTY_PAGE, encodePageAnswer, type PageAnswer, type ReadCheck } from './message/page-response.ts';
 export { ProgramCache } from './message/program-cache.ts';
 export {

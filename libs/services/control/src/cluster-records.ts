@@ -10,6 +10,7 @@ import {
   type CallOptions,
   execute,
   type Fence,
+  type Operation,
   type OperationWithout,
   type OpResult,
   readInterval,
@@ -141,7 +142,7 @@ export class ClusterRecords<R> {
     key: Uint8Array,
     before: number,
     steps: readonly RequestedStep[],
-    options: DefinitionOptions,
+    options: DefinitionOptions & Pick<Operation, 'meter'>,
     other?: RecordCheck,
   ): Promise<Revision | undefined> {
     await this.#checkFence(options);
@@ -150,7 +151,10 @@ export class ClusterRecords<R> {
       condition: Condition.revisionEquals,
     }));
     const transaction = { checks, success: steps, failure: [] };
-    const result = await this.#execute({ kind: OpKind.transaction, key, transaction }, options);
+    const result = await this.#execute(
+      { kind: OpKind.transaction, key, transaction, meter: options.meter },
+      options,
+    );
     return result.succeeded ? result.revision : undefined;
   }
 

@@ -3,6 +3,7 @@ import {
   type CallOptions,
   computeFingerprint,
   type Idempotency,
+  type Operation,
   type RequestedCheck,
   type RequestedStep,
   type Transport,
@@ -26,7 +27,7 @@ const POLL_MS = 50;
 const REPEATED = 'another copy of this request may have been applied';
 
 /** A call that can arrive several times. Without an idempotency key, it is simply executed. */
-export interface RecordedCall extends Idempotency, CallOptions {
+export interface RecordedCall extends Idempotency, CallOptions, Pick<Operation, 'meter'> {
   /** What the caller has asked for, as JSON data or bytes. */
   readonly request: object;
   /** Who may learn the outcome. */
@@ -152,7 +153,8 @@ export class RecordedCalls {
         step: { ...toStep({ result, ...(code && { code, outcome: 'not_applied' }) }), keyspace },
       }),
       async refuse({ code, outcome, detail }, options) {
-        return (await records.write(key, 0, [toStep({ code, outcome, detail })], options)) !== undefined;
+        const step = toStep({ code, outcome, detail });
+        return (await records.write(key, 0, [step], { ...options, meter: call.meter })) !== undefined;
       },
       async read(options) {
         const stored = await records.read(key, options);

@@ -130,7 +130,7 @@ export const LIMIT_CASES: Readonly<Record<string, LimitCase>> = {
       'wire/ TRANSACTION_STEPS_MAX',
       'wire/ TRANSACTION_KEY_BYTES_MAX',
       'wire/ TRANSACTION_BYTES_MAX',
-      'store/ RECORD_PAYLOAD_BYTES_MAX',
+      'wire/ RECORD_PAYLOAD_BYTES_MAX',
     ],
     async run({ keys }, [steps, keyBytes, allBytes, payloadBytes]) {
       const commit = (count: number, keyLength: number, valueLength: number): Promise<unknown> => {

@@ -76,7 +76,10 @@ type WrapRunner = (statements: StatementRunner) => StatementRunner;
 
 type Calls = StoreClient['recordedCalls'];
 
-export interface RequestedCall extends Omit<Parameters<Calls['run']>[0], 'openKeyspace' | 'principal'> {
+export interface RequestedCall extends Omit<
+  Parameters<Calls['run']>[0],
+  'openKeyspace' | 'principal' | 'meter'
+> {
   /** Applications make such calls, and not only operators. */
   readonly isFrequent?: boolean;
   /** Checks the rights for the change, before its record is read or written. A copy gets the result without running the change. */
@@ -291,6 +294,7 @@ export class CallerClient {
           onCommit(commit.transaction);
         },
         principal: getRecordReader(caller),
+        meter: caller,
         rights: listRightsFor(
           caller.principal.grants,
           request.statements.map(({ text }) => text),
@@ -347,7 +351,10 @@ export class CallerClient {
     permit(this.caller);
     const { recordedCalls, keyspaceAdmin } = this.#services.client;
     const openKeyspace = isFrequent === true ? () => keyspaceAdmin.openLeases(call) : undefined;
-    return recordedCalls.run({ ...call, principal: getRecordReader(this.caller), openKeyspace }, change);
+    return recordedCalls.run(
+      { ...call, principal: getRecordReader(this.caller), meter: this.caller, openKeyspace },
+      change,
+    );
   }
 
   /** The outcome of a call of {@link runOnce} by this principal, or of a statement for an index by its tenant. */

@@ -61,7 +61,7 @@ export function bindMigrations(
       async page(statement) {
         const runner = bindStatements(services.slowQueries, request, () => undefined);
         const page = await runner.page({ ...statement, deadlineMs });
-        spend(1 + page.rows.length / PER_OPERATION.returned, page.reads);
+        spend(1 + page.rows.length / PER_OPERATION.returned);
         return page;
       },
     },

@@ -17,6 +17,7 @@ import type {
   WatchHandle,
   WatchQuery,
   WatchSink,
+  StatementRequest,
 } from '@holdfast/client';
 import { EMPTY_BYTES, type NodeId, type RangeId, revision, utf8 } from '@holdfast/io';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
@@ -74,7 +75,12 @@ class EndlessStore implements KeyStore {
 const keyspaces = {
   keyspaces: {},
   indexes: {},
-  statements: { page: async () => ({ rows: ['{"n":0}'], revision: revision(7), reads: 1_000_000 }) },
+  statements: {
+    async page({ onReads }: StatementRequest) {
+      onReads?.(1_000_000);
+      return { rows: ['{"n":0}'], revision: revision(7) };
+    },
+  },
   purger: { wake: () => undefined },
 } as unknown as Pick<StoreClient, 'statements'>;
 

@@ -98,7 +98,7 @@ export class RequestContext {
     this.#auditor?.changed(this.responseWriter.describe(), this.caller, event);
   }
 
-  /** Whether the request has only carried other requests, which are charged and counted in its place. */
+  /** Whether the request carries other requests, which are counted in its place. It pays for the bytes that they do not. */
   get isEnvelope(): boolean {
     return this.#isEnvelope;
   }
@@ -201,6 +201,12 @@ export class RequestContext {
     this.spendOperations(count / PER_OPERATION.read);
   }
 
+  /** Leaves some of the bytes of an envelope to a request that it carries. */
+  passOn(bytes: number, request: RequestContext): void {
+    this.#arrived = Math.max(this.#arrivedCounted, this.#arrived - bytes);
+    request.arrived(bytes);
+  }
+
   /** Counts received bytes of the request body. */
   arrived(bytes: number): void {
     this.#arrived += bytes;
@@ -259,7 +265,8 @@ export class RequestContext {
     this.#isSettled = true;
     this.giveBackAll();
     this.releaseSlot?.();
-    if (this.#accounts === undefined || this.#isEnvelope) return;
+    if (this.#accounts === undefined) return;
+    if (this.#isEnvelope) return this.#count(this.#accounts, 0);
     const usage = this.#accounts.getUsage(this.caller.principal.tenant);
     usage.request();
     this.#count(this.#accounts, this.#inPieces ? 0 : this.#wholeAnswerBytes(), usage);

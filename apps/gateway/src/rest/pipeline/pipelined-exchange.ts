@@ -233,7 +233,7 @@ export class PipelinedExchange
     const { exchanges, secret } = this.#services;
     try {
       exchanges.admit(this.exchange, classifyRequest(this));
-      this.exchange.arrived(this.body?.length ?? 0);
+      this.#pipeline.context.passOn(this.body?.length ?? 0, this.exchange);
       if (this.#invalid !== undefined) this.refuse(this.#invalid);
       else if (this.#route === undefined) this.sendAlone();
       else this.#route.handle(this, secret)?.catch((error: unknown) => this.#fail(error));

@@ -138,7 +138,6 @@ function charging(runner: StatementRunner, exchange: RequestContext): StatementR
       exchange.throwIfEnded();
       const page = await runner.page({ ...request, consistency: Consistency.strong, isAbandoned });
       exchange.spendOperations(page.rows.length / PER_OPERATION.returned);
-      exchange.spendReads(page.reads ?? 0);
       return page;
     },
   };

@@ -86,11 +86,10 @@ export class StatementExecution {
   async fetchPage(cursor?: string): Promise<StatementPage> {
     const { runner, wanted } = this.#parts;
     const page = await runner.page(cursor === undefined ? wanted : { ...wanted, cursor, isStreamed: true });
-    const { rows, reads = 0, changes, transaction } = page;
+    const { rows, changes, transaction } = page;
     // The commit of a transaction pays for its writes.
     const changed = transaction === undefined ? (changes?.changed ?? 0) : 0;
     this.#exchange.spendOperations(changed + rows.length / PER_OPERATION.returned);
-    this.#exchange.spendReads(reads);
     return page;
   }
 

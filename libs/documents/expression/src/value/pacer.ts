@@ -30,6 +30,11 @@ export class RequestPacing implements Pacing {
     this.#shared = shared;
   }
 
+  /** All that it has been charged. */
+  get steps(): number {
+    return this.#steps;
+  }
+
   charge(steps: number): void {
     const wasLong = this.#steps >= SHORT_REQUEST_STEPS;
     this.#steps += steps;

@@ -87,8 +87,6 @@ export class ChangeRun {
   readonly #source: InsertSourceRun | undefined;
   /** Undefined inside a transaction. */
   readonly #named: ChangedKeys | undefined;
-  /** What a change has read: see `StatementPage.reads`. */
-  #reads = 0;
   /** The size of the largest selection. The first one stays in memory while its rows are selected again. */
   #reservedChars = 0;
 
@@ -162,7 +160,6 @@ export class ChangeRun {
     }
     const keyWrite = await this.#planKeyWrite();
     if (keyWrite !== undefined) {
-      this.#reads += keyWrite.success.length;
       announceRepeatable(this.#scope.request, 0);
       const response = await opened.attempt.commit(keyWrite);
       if (response !== undefined) return this.#toFirstResult(response);
@@ -173,8 +170,7 @@ export class ChangeRun {
     const write = (): Promise<StatementPage> =>
       this.#write(this.#makeRepeatable(opened, first), first, select);
     const waits = this.#isBatch(first.through) && first.rows.length > 0;
-    const page = await (waits ? batches.run(request.tenant, remainingMs(this.#scope), write) : write());
-    return { ...page, reads: this.#reads };
+    return waits ? batches.run(request.tenant, remainingMs(this.#scope), write) : write();
   }
 
   #isBatch(through: Selection['through'] | Intent['through']): boolean {
@@ -187,7 +183,7 @@ export class ChangeRun {
   }
 
   #toFirstResult(response: OpResult): StatementPage {
-    return { ...readFirstResult(this.#scope, this.#planned, this.#named, response), reads: this.#reads };
+    return readFirstResult(this.#scope, this.#planned, this.#named, response);
   }
 
   async #write(
@@ -316,7 +312,6 @@ export class ChangeRun {
           })
         : this.#checkInTime(await search(ATOMIC_SEARCH_SHARE));
     const page = await searchInTime();
-    this.#reads += page.reads;
     const isCut = !this.#mustBeAtomic && page.rows.length > rowsMax;
     const results = isCut ? page.rows.slice(0, rowsMax) : page.rows;
     const chars = results.reduce((sum, { length }) => sum + length, 0);
@@ -356,9 +351,8 @@ export class ChangeRun {
     if (source !== undefined) {
       return {
         page: async (cursor, rowsMax, wanted) => {
-          const { planned, revision, reads } = await source.load(this.#prepared, wanted);
+          const { planned, revision } = await source.load(this.#prepared, wanted);
           this.#planned = planned;
-          this.#reads += reads;
           return this.#reader.select({ plan: planned.plan, keys }, options).page(cursor, rowsMax, revision);
         },
       };

@@ -58,8 +58,6 @@ export class CompoundRun {
   readonly #readers = new Map<string, KeyspaceReader>();
   /** 0 for a statement that reads no keyspace. */
   #revision = 0;
-  /** Those of the subqueries: see `StatementPage.reads`. */
-  #reads = 0;
 
   constructor(scope: RequestScope, statement: CompoundStatement, cursor: StatementCursor | undefined) {
     this.#scope = scope;
@@ -99,7 +97,7 @@ export class CompoundRun {
       read: (from: ResultPosition | undefined, rowsMax: number, ahead?: ReadAhead) =>
         select.page(from, rowsMax, pause, ahead),
     };
-    const { rows, position, plan, reads } = await readResultPage(this.#scope, result, readers, this.#cursor);
+    const { rows, position, plan } = await readResultPage(this.#scope, result, readers, this.#cursor);
     const keyspaceIds = readers.map(({ id }) => id);
     const cursor =
       position &&
@@ -113,7 +111,6 @@ export class CompoundRun {
       rows,
       revision,
       plan: plan && withSubqueries(plan, select),
-      reads: reads + this.#reads,
       ...(cursor !== undefined && { cursor }),
     };
   }
@@ -189,7 +186,6 @@ export class CompoundRun {
       ({ position } = page);
       measured ??= page.plan;
       rows += page.rows.length;
-      this.#reads += page.reads;
       if (use === 'value' && rows > 1)
         throw new QueryError(
           this.#statement.parsed.text,

@@ -21,7 +21,6 @@ export interface LoadedInsert {
 
   /** That of the query; 0 if it has failed before it had one. */
   readonly revision: number;
-  readonly reads: number;
 }
 
 /** Runs the query of an `INSERT … SELECT`, whose results then take the place of `VALUES`. */
@@ -47,12 +46,12 @@ export class InsertSourceRun {
     const { insert, run } = this.#prepare(prepared);
     const plan = (rows: readonly InsertedRow[]): PlannedStatement => planStatement(text, { ...insert, rows });
     const rows: InsertedRow[] = [];
-    let [at, reads, chars] = [revision, 0, 0];
+    let [at, chars] = [revision, 0];
     try {
       let cursor: string | undefined;
       do {
         const page = await run(at, cursor);
-        [at, cursor, reads] = [page.revision, page.cursor, reads + (page.reads ?? 0)];
+        [at, cursor] = [page.revision, page.cursor];
         for (const row of page.rows) chars += row.length;
         if (rows.length + page.rows.length > ATOMIC_ROWS_MAX || chars > RESULT_CHARS_ENOUGH)
           throw this.#tooLarge();
@@ -62,7 +61,7 @@ export class InsertSourceRun {
       this.#scope.pacing.charge(planned.plan.steps + chars);
       const keys = JSON.stringify(planned.insertion?.keys);
       if (keys.length > KEYS_CHARS_MAX) throw this.#tooLarge();
-      return { planned, revision: at, reads };
+      return { planned, revision: at };
     } catch (error) {
       const isOfRows =
         error instanceof QueryError ||
@@ -72,9 +71,7 @@ export class InsertSourceRun {
       if (!isOfRows) throw error;
       return {
         planned: { ...plan([]), sourceError: error as Error },
-
         revision: at,
-        reads,
       };
     }
   }

@@ -9,7 +9,7 @@ import { findNamedKeys } from '../plan/named-keys.ts';
 import type { RowsPlan } from '../plan/select-plan.ts';
 import type { KeyspaceReader, RequestScope } from './keyspace-reader.ts';
 import { NamedRows } from './named-rows.ts';
-import { countReads } from './result-page.ts';
+import { REQUEST_READS } from './read-meter.ts';
 import { choosePageRows, type StatementPage } from './statement.ts';
 
 /** A get returns the whole value. For more keys, it is cheaper to filter and project in the ranges. */
@@ -51,6 +51,8 @@ export async function readKeys(
 ): Promise<StatementPage | undefined> {
   const { plan, named } = read;
   const { transaction, request } = scope;
+  // As for the general plan, so that the choice of the plan does not change the charge.
+  scope.reads.charge(REQUEST_READS);
   const own = transaction && (await NamedRows.read(scope, transaction, reader, plan, named));
   const { rows: found, revision } = own ?? (await reader.getRows(named, request.revision ?? 0));
   const explained = explain === 'no' ? undefined : explainGets(plan, named.length, isSortedByKey(plan));
@@ -66,7 +68,6 @@ export async function readKeys(
   return {
     rows: rows.map(({ text }) => text),
     revision,
-    reads: Math.floor(countReads(work)),
     plan: explained && {
       ...explained,
       actual: { entries: 0, rows: work.rows, bytes: work.bytes, given: rows.length },

@@ -23,6 +23,7 @@ import { explainGlobalIndex, explainGlobalPlan, type PlanStep } from '../plan/ex
 import type { SelectPlan } from '../plan/select-plan.ts';
 import type { Candidates, GlobalLookup } from './global-lookup.ts';
 import type { Pause } from './group-checkpoint.ts';
+import { type ReadMeter, REQUEST_READS } from './read-meter.ts';
 import type { PageResources, SelectPage } from './result-page.ts';
 import { type ReadAt, SelectRun, spanOfResult } from './select-page.ts';
 import type { PagedResult, SortedRuns } from './sorted-runs.ts';
@@ -37,6 +38,7 @@ export interface RequestScope {
   readonly transport: Transport;
   readonly clock: Clock;
   readonly pacing: Pacing;
+  readonly reads: ReadMeter;
   readonly memory: GroupMemory;
   readonly retryMutex: KeyedMutex;
   readonly batches: BatchAdmission;
@@ -188,6 +190,7 @@ export class KeyspaceReader {
       transport,
       statement,
       tenant: request.tenant,
+      reads: this.#scope.reads,
       keyspace: this.rows.keyspace,
       explain: isAnalyzed,
       transaction: this.#scope.transaction?.open(statement, this),
@@ -204,6 +207,7 @@ export class KeyspaceReader {
           cursor?.progress === undefined && (await this.#lookUp(statement, readAt, at, isAnalyzed));
         if (!found) return whole.page(cursor, rowsMax, revision);
         const { keys, keyspaceId, index } = found;
+        this.#scope.reads.charge(keys.length);
         const narrow = {
           ...context,
           statement: { ...statement, keys },
@@ -268,6 +272,7 @@ export class KeyspaceReader {
     for (let key: Uint8Array | undefined = start; key !== undefined && from.length < rangesMax;) {
       const result: OpResult = await this.#ask({ kind: 'plan', ...statement }, { start: key, end }, revision);
       ({ revision } = result);
+      this.#scope.reads.charge(REQUEST_READS);
       from.push({
         step: `range ${from.length + 1}`,
         from: [JSON.parse(decodeUtf8(result.value) ?? '{}') as PlanStep],
@@ -323,6 +328,7 @@ export class KeyspaceReader {
     // A transaction must not take a weak default from its keyspace.
     if (this.#scope.transaction !== undefined) operation.consistency = Consistency.strong;
     const check = (result: OpResult): OpResult => {
+      if (result.found) this.#scope.reads.charge(1);
       this.#checkKeyspace(result);
       return result;
     };

@@ -71,7 +71,7 @@ export async function changeNamedRows(
     throw error;
   }
   found.buffer(planned, writes);
-  return { ...changedAll(writes.length, found.revision, rows), reads: keys.length };
+  return changedAll(writes.length, found.revision, rows);
 }
 
 /** For a key without a row. @param position that of the key in `VALUES` */

@@ -30,6 +30,7 @@ import {
   planPrepared,
   type PreparedStatement,
 } from './prepared-statement.ts';
+import { ReadMeter, STEPS_PER_READ } from './read-meter.ts';
 import type { SelectPage } from './result-page.ts';
 import { SortedRuns } from './sorted-runs.ts';
 import {
@@ -124,11 +125,13 @@ export class QueryCoordinator implements StatementRunner {
   ): Promise<StatementPage> {
     const warnings = new Set<string>();
     const pacing = new RequestPacing(this.#pacer);
+    const reads = new ReadMeter(request.onReads);
     const transaction = request.transaction && new TransactionView(request, request.transaction, pacing);
     const scope: RequestScope = {
       transport: this.#transport,
       clock: this.#clock,
       pacing,
+      reads,
       memory: this.#memory,
       schemas: this.#schemas,
       // Neither has checks for what it reads.
@@ -150,9 +153,15 @@ export class QueryCoordinator implements StatementRunner {
     };
     const prepared = await this.#bind(scope, parsed, cursor, planning);
     transaction?.pin(prepared.pinned);
-    const page = await this.#run(scope, prepared, cursor);
+    let page: StatementPage;
+    try {
+      page = await this.#run(scope, prepared, cursor);
+    } finally {
+      reads.charge(Math.floor(pacing.steps / STEPS_PER_READ));
+    }
     return {
       ...page,
+      reads: Math.floor(reads.total),
       ...(warnings.size > 0 && { warnings: [...warnings] }),
       ...(transaction && { transaction: transaction.effects }),
     };

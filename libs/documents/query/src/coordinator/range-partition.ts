@@ -10,6 +10,7 @@ import {
   type RequestedRange,
   type SentStatement,
 } from '../message/query-request.ts';
+import { countReads, estimateReads, type ReadMeter } from './read-meter.ts';
 import type { TransactionQuery } from './transaction-view.ts';
 
 /** What all requests of one statement to the ranges of a keyspace have in common. */
@@ -17,6 +18,7 @@ export interface QueryContext {
   readonly transport: Transport;
   readonly statement: SentStatement;
   readonly tenant?: number | undefined;
+  readonly reads: ReadMeter;
   readonly explain: boolean;
   readonly transaction?: TransactionQuery | undefined;
   readonly keyspace: Operation['keyspace'];
@@ -152,9 +154,7 @@ export async function requestPage(
   const isFirst = request.after === undefined && request.resume === undefined && request.cutoff === undefined;
   const value = (isFirst ? firstPages.get(request.rowsMax) : undefined) ?? encodeQueryRequest(query, context);
   if (isFirst) firstPages.set(request.rowsMax, value);
-  const result = await sendQuery(context, span, query, value);
-  const { revision, resumeKey } = result;
-  return { ...decodeResponse(result), revision, next: resumeKey && copyBytes(resumeKey) };
+  return sendQuery(context, span, query, value);
 }
 
 /**
@@ -178,8 +178,8 @@ export async function requestMergedPage(
     ranges,
   };
   try {
-    const result = await sendQuery(context, ranges[0], query, encodeQueryRequest(query, context));
-    return { ...decodeResponse(result), revision: result.revision, next: undefined };
+    const response = await sendQuery(context, ranges[0], query, encodeQueryRequest(query, context));
+    return { ...response, next: undefined };
   } catch (error) {
     if (
       !(error instanceof HoldfastError) ||
@@ -191,26 +191,29 @@ export async function requestMergedPage(
   }
 }
 
-/** Sends a request for rows, and sends it again with its program if the node lacks that. @param value its encoding */
+/** Sends a request for rows, again with its program if the node lacks that, and charges it. @param value its encoding */
 async function sendQuery(
   context: QueryContext,
   { start: key, end: endKey }: KeyInterval,
   query: QueryRequest,
   value: Uint8Array,
-): Promise<OpResult> {
-  const { transport, keyspace, tenant } = context;
-  const send = (bytes: Uint8Array): Promise<OpResult> =>
-    execute(
-      transport,
-      { kind: OpKind.query, keyspace, key, endKey, value: bytes, ...context.options() },
-      asIs,
-      undefined,
-    );
+): Promise<RangeResponse> {
+  const { transport, keyspace, tenant, reads } = context;
+  const send = (bytes: Uint8Array): Promise<OpResult> => {
+    const operation = { kind: OpKind.query, keyspace, key, endKey, value: bytes, ...context.options() };
+    return execute(transport, operation, asIs, undefined).catch((error: unknown) => {
+      reads.charge(estimateReads(error, operation.deadlineMs ?? transport.deadlineMs));
+      throw error;
+    });
+  };
   let result = await send(value);
   if (result.value.length === 0)
     result = await send(encodeQueryRequest(query, { tenant, needsProgram: true }));
   context.onResponse(result);
-  return result;
+  const answer = decodeResponse(result);
+  reads.charge(countReads(answer.cost));
+  const { revision, resumeKey } = result;
+  return { ...answer, revision, next: resumeKey && copyBytes(resumeKey) };
 }
 
 function decodeResponse({ value }: OpResult): PageAnswer {

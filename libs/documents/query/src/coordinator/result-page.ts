@@ -18,14 +18,9 @@ import {
   PausedError,
 } from './group-checkpoint.ts';
 import type { RangeResponse, PartitionObserver, RangePartition } from './range-partition.ts';
+import { countReads, STEPS_PER_READ } from './read-meter.ts';
 import type { ResultPosition } from './statement-cursor.ts';
 import { measureRow, type ReadAhead, RunSorter } from '../execute/run-sorter.ts';
-
-/** A request to a node costs as much as reading so many rows. */
-const REQUEST_READS = 100;
-
-/** Steps of work that cost as much as reading one row. */
-const STEPS_PER_READ = 200;
 
 export interface SelectPage {
   readonly rows: readonly string[];
@@ -37,7 +32,7 @@ export interface SelectPage {
   /** The deadline or `readsMax` has ended the page, and not its size. */
   readonly isLate?: boolean;
   readonly plan: PlanStep | undefined;
-  /** See `StatementPage.reads`. */
+  /** What it would cost to read it again, in rows. */
   readonly reads: number;
 }
 
@@ -55,11 +50,6 @@ export interface PageResources {
   readonly ahead?: ReadAhead | undefined;
   /** For rows in key order: after so many reads, the page ends at the next position from which it can be continued. */
   readonly readsMax?: number | undefined;
-}
-
-/** What one response adds to `StatementPage.reads`. */
-export function countReads({ entries, rows, steps }: PageAnswer['cost']): number {
-  return REQUEST_READS + Math.max(entries + rows, steps / STEPS_PER_READ);
 }
 
 export function isLateError(error: unknown): boolean {

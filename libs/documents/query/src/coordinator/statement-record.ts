@@ -284,7 +284,7 @@ export class StatementRecord {
 
   /** @returns whether the record existed already */
   #write(idempotencyKey: Uint8Array, keys = [this.#statementKey]): Promise<boolean> {
-    const { tenant, idempotencyScope } = this.#request;
+    const { tenant, meter, idempotencyScope } = this.#request;
     const checks = keys.map((key) => ({ key, condition: Condition.absent }));
     const operation: Operation = {
       kind: OpKind.transaction,
@@ -294,6 +294,7 @@ export class StatementRecord {
       idempotencyKey,
       idempotencyScope,
       tenant,
+      meter,
       deadlineMs: this.#leftMs(),
     };
     return execute(this.#transport, operation, ({ replayed }) => replayed, undefined);

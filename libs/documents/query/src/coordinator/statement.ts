@@ -53,6 +53,8 @@ export interface StatementRequest {
   readonly tenant?: number | undefined;
   /** As for an operation. */
   readonly meter?: WriteMeter | undefined;
+  /** Is told of each part of {@link StatementPage.reads} when it happens, also if the page fails. No effect over HTTP. */
+  readonly onReads?: ((count: number) => void) | undefined;
   /** Only for `CREATE INDEX` and `DROP INDEX`: they fail with `HF_LOCK_NOT_HELD` if this grant has ended. */
   readonly fence?: Fence | undefined;
   /** The statement is a part of a transaction, whose snapshot is `revision`. It returns its writes instead of applying them. */

@@ -174,7 +174,8 @@ async function* readIndex(
   const sorting = order.map((field) => (isReverse ? `${field} DESC` : field)).join(', ');
   const text = `SELECT ${from}._key, ${from}._value FROM ${from} WHERE ${tests.join(' AND ')} ORDER BY ${sorting}`;
   const permit = () => ({ keyspace: table.keyspace.id, keys: undefined });
-  const statement = { parameters, permit, tenant: call.rights.tenant.id };
+  const onReads = (count: number): void => call.rights.spend({ rows: shareReads(count, selection.segment) });
+  const statement = { parameters, permit, onReads, tenant: call.rights.tenant.id };
   // Without a LIMIT, the planner would choose the cheapest way to all rows instead of that to the first ones.
   let revision: number | undefined;
   const firstRows = selection.segment === undefined ? BATCH_ROWS : SEGMENT_FIRST_ROWS;
@@ -188,7 +189,6 @@ async function* readIndex(
       const page = await call.retrying(() =>
         call.cluster.statements.page({ ...limited, cursor, ...call.remaining }),
       );
-      call.rights.spend({ rows: shareReads(page.reads ?? page.rows.length, selection.segment) });
       yield page.rows.map(splitRow);
       ({ cursor, revision } = page);
       offset += page.rows.length;

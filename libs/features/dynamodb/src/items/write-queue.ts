@@ -294,7 +294,8 @@ class Attempt {
       kind: OpKind.transaction,
       ...row,
       transaction: { checks, success, failure },
-      idempotencyKey: call.toKey(identity, attempt),
+      // Checks alone need no right to write, so they leave no record.
+      idempotencyKey: targets.some(({ isWritten }) => isWritten) ? call.toKey(identity, attempt) : undefined,
       idempotencyScope: identity.windowMs === undefined ? 'call' : undefined,
       fingerprint: identity.fingerprint,
     });

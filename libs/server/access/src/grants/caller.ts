@@ -44,6 +44,8 @@ export interface RequestedOperation {
   readonly endKey?: Uint8Array | undefined;
   transaction?: TransactionRequest | undefined;
   fence?: Fence | undefined;
+  /** Removed if the caller may leave no record. */
+  idempotencyKey?: Uint8Array | undefined;
   readonly lease?: number | undefined;
   readonly patchFlags?: number | undefined;
   /** Set when it is permitted: the tenant of the operation. */
@@ -178,6 +180,8 @@ export class Caller {
       const permitted = this.#permitSteps(keyspace, transaction);
       const { checks, success, failure } = permitted;
       operation.transaction = permitted;
+      if (operation.idempotencyKey !== undefined && !this.#mayRecord(keyspace, transaction))
+        operation.idempotencyKey = undefined;
       // Not before the rights are checked, because the charge discloses how many rows the checks have counted.
       this.chargeReads(countStatementReads(checks));
       if ((permitted.acknowledge ?? permitted.cancel ?? permitted.reschedule) !== undefined)
@@ -218,6 +222,18 @@ export class Caller {
       ...(cancel && { cancel: cancel.map((step) => this.permitName('write', step)) }),
       ...(reschedule && { reschedule: reschedule.map((step) => this.permitName('write', step)) }),
     };
+  }
+
+  /**
+   * The record of a transaction takes space, and an idempotency key of the tenant, so it needs the right to write one of its keys. Any
+   * other transaction only reads, and can be repeated without one.
+   */
+  #mayRecord(keyspace: string, transaction: TransactionRequest): boolean {
+    const { checks, success, failure, enqueue, acknowledge, cancel, reschedule } = transaction;
+    if ([enqueue, acknowledge, cancel, reschedule].some((steps = []) => steps.length > 0)) return true;
+    return [success, failure, checks].some((steps) =>
+      steps.some(({ keyspace: name = keyspace, key }) => this.mayWrite({ name: nameIn(name) }, { key })),
+    );
   }
 
   /** A reservation delays the writes of others, so it needs the right to write, as `SELECT … FOR UPDATE` does in PostgreSQL. */

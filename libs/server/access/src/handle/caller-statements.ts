@@ -12,9 +12,10 @@ export function bindStatements(
   const { caller } = request;
   let isDenied = false;
   let isDeletion = false;
-  const rights: Pick<StatementRequest, 'tenant' | 'meter' | 'permit' | 'permitAdmin'> = {
+  const rights: Pick<StatementRequest, 'tenant' | 'meter' | 'onReads' | 'permit' | 'permitAdmin'> = {
     tenant: caller.tenant,
     meter: caller,
+    onReads: (count) => caller.chargeReads(count),
     permitAdmin: (name) => {
       onAdministration(name);
       return caller.permitKeyspace('admin', { name });

@@ -7,9 +7,9 @@ import {
   type Transaction,
   type TransactionStep,
   VALUE_BYTES_MAX,
+  RECORD_PAYLOAD_BYTES_MAX,
 } from '@holdfast/wire';
 import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
-import { RECORD_PAYLOAD_BYTES_MAX } from '../../range/state/writes/idempotency-record.ts';
 import type { WriteClass } from './growth-budget.ts';
 
 /**

@@ -19,6 +19,7 @@ import {
   type SelectPlan,
   SelectRunner,
   type SentStatement,
+  PAGE_READS_MAX,
 } from '@holdfast/query';
 import { CostError, type Pacer, PROGRAM_BYTE_STEPS } from '@holdfast/expression';
 import type { DataRequestReader, ErrorCode } from '@holdfast/wire';
@@ -40,8 +41,7 @@ export interface QueryHost {
   readonly buggify: NodeContext['buggify'];
 }
 
-/** Limits for the reads of one response: rows and entries, and their bytes. The caller continues after them. */
-const PAGE_READS_MAX = 100_000;
+/** Limit for the bytes of the rows and entries that one response reads. The caller continues after them. */
 const PAGE_READ_BYTES_MAX = 32 * 1024 * 1024;
 
 /** In key order, the ranges of other nodes may have enough rows, so a page of several ranges reads less. */

@@ -1,9 +1,15 @@
 import { type Buggify, decodeUtf8, type NodeId } from '@holdfast/io';
-import { allSteps, describeFailedStep, ERRORS, OpKind, RESTORING_DETAIL } from '@holdfast/wire';
+import {
+  allSteps,
+  describeFailedStep,
+  ERRORS,
+  OpKind,
+  RESTORING_DETAIL,
+  RECORD_PAYLOAD_BYTES_MAX,
+} from '@holdfast/wire';
 import { toTransaction } from '../../control/transactions/to-transaction.ts';
 import { INDEX_REFUSALS_MAX } from '../../range/state/transactions/range-locks.ts';
 import { OF_CONDITION } from '../../range/state/writes/document-work.ts';
-import { RECORD_PAYLOAD_BYTES_MAX } from '../../range/state/writes/idempotency-record.ts';
 import { isDocumentVerdict, type MutationOutcome, VERDICT_CODE } from '../../range/state/writes/outcome.ts';
 import { mayBreak, type NodeBuggifyPoint } from '../../base/buggify.ts';
 import {

@@ -28,7 +28,7 @@ const RESULT_BYTES_MAX = { reading: 4 * 1024 * 1024, writing: 256 * 1024 };
 const DENIALS: ReadonlySet<string> = new Set(['HF_FORBIDDEN', 'HF_KEYSPACE_NOT_FOUND', 'HF_KEY_NOT_FOUND']);
 
 /** The caller for whom a gateway runs a list. */
-export interface ListCaller {
+export interface ListCaller extends Pick<RecordedCall, 'meter'> {
   /** Runs a page with its rights. */
   readonly statements: StatementRunner;
   readonly permit?: Attempt['permit'];
@@ -82,6 +82,7 @@ export class ListTransactions implements ListRunner {
       idempotencyKey,
       idempotencyScope,
       principal: caller.principal,
+      meter: caller.meter,
       request: { statements, enqueue, rights: caller.rights },
     });
     try {

@@ -24,9 +24,9 @@ import {
   readRangeMap,
   BATCH_OPS_MAX,
 } from '@holdfast/wire';
-import type { WriteMeter } from '@holdfast/transport';
 import { OpList } from '../engine/op-list.ts';
 import type { PendingOp } from '../engine/pending-op.ts';
+import { chargeWrite, type MeteredWrite } from './charge-write.ts';
 import {
   BREAKER_FAILURES_MAX,
   BREAKER_OPEN_MS,
@@ -65,7 +65,7 @@ export class NodeLink implements Initiator, WatchedLink {
   readonly #queue = new SendQueue();
   readonly #sent = new TransientMap<number, SentBatch>();
   /** The meters of abandoned writes, by request id and index, until the node has answered their request. */
-  readonly #abandoned = new Map<number, Map<number, WriteMeter>>();
+  readonly #abandoned = new Map<number, Map<number, MeteredWrite>>();
   readonly #batcher = new Batcher();
   readonly #overlap = new FramePipelining();
   #state: LinkState = 'idle';
@@ -250,8 +250,9 @@ export class NodeLink implements Initiator, WatchedLink {
     const sent = this.#sent.get(batch.requestId);
     if (sent !== batch) return;
     if (op.isWrite && op.meter !== undefined) {
-      const meters = this.#abandoned.get(batch.requestId) ?? new Map<number, WriteMeter>();
-      this.#abandoned.set(batch.requestId, meters.set(op.batchIndex, op.meter));
+      const meters = this.#abandoned.get(batch.requestId) ?? new Map<number, MeteredWrite>();
+      const { meter, idempotencyKey, transaction } = op;
+      this.#abandoned.set(batch.requestId, meters.set(op.batchIndex, { meter, idempotencyKey, transaction }));
     }
     this.#inFlightOps--;
     if (sent.live === 0) this.#batchEnded(sent);
@@ -374,7 +375,7 @@ export class NodeLink implements Initiator, WatchedLink {
       isDone &&= op.sink?.isDoneWithResults === true;
       this.#inFlightOps--;
       op.load?.answered(reader.valueLength(i));
-      if (op.isWrite) op.meter?.chargeWritten(reader.writtenBytes(i));
+      if (op.isWrite) chargeWrite(op, reader, i);
       this.#owner.answered(op, this, reader, i);
     }
     // A sink can have abandoned another write of this frame.
@@ -395,7 +396,8 @@ export class NodeLink implements Initiator, WatchedLink {
     if (meters === undefined) return;
     const reader = DataResponseReader.read(payload, BATCH_OPS_MAX);
     for (let i = 0; i < reader.count; i++) {
-      meters.get(reader.opIndex(i))?.chargeWritten(reader.writtenBytes(i));
+      const write = meters.get(reader.opIndex(i));
+      if (write !== undefined) chargeWrite(write, reader, i);
       meters.delete(reader.opIndex(i));
     }
     if (!more) this.#abandoned.delete(requestId);

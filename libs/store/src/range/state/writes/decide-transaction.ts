@@ -7,6 +7,7 @@ import {
   type StepResult,
   TRANSACTION_ANSWER_HEAD_BYTES,
   TRANSACTION_BYTES_MAX,
+  RECORD_PAYLOAD_BYTES_MAX,
 } from '@holdfast/wire';
 import {
   firstFailedCheck,
@@ -20,7 +21,6 @@ import { ABSENT, type LiveVersion } from './command-overlay.ts';
 import { ConditionKind, MutationKind } from '../../../log/commands/command.ts';
 import type { Decision, ReadLive } from './decision.ts';
 import type { DocumentWork } from './document-work.ts';
-import { RECORD_PAYLOAD_BYTES_MAX } from './idempotency-record.ts';
 import { after } from '../indexes/paced-work.ts';
 import { APPLIED, isDocumentVerdict, type MutationOutcome, refused } from './outcome.ts';
 import { type PlannedWrite, putAtRevision } from './planned-write.ts';

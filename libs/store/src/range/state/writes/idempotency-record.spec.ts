@@ -1,13 +1,13 @@
 import { EMPTY_BYTES, rangeId, utf8 } from '@holdfast/io';
 import { Tree } from '@holdfast/lsm';
 import { SimDisk } from '@holdfast/sim';
-import { OpKind, readOperationRecord, REVISION_EPOCH_MS } from '@holdfast/wire';
+import { OpKind, readOperationRecord, REVISION_EPOCH_MS, RECORD_PAYLOAD_BYTES_MAX } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { COMMAND_VERSION_MAX } from '../../../base/format-version.ts';
 import { dataKey, encodeRecordKey } from '../../../base/tree-keys.ts';
 import { CommandBuilder } from '../../../log/commands/command-builder.ts';
 import { CommandReader } from '../../../log/commands/command-reader.ts';
-import { RECORD_PAYLOAD_BYTES_MAX, recordsIn } from './idempotency-record.ts';
+import { recordsIn } from './idempotency-record.ts';
 import { StateMachine } from '../state-machine.ts';
 import { readStoredValue } from '../../../base/stored-value.ts';
 

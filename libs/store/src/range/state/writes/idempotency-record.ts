@@ -9,6 +9,7 @@ import {
   operationRecordBytes,
   OpKind,
   readJoinedRecords,
+  RECORD_PAYLOAD_BYTES_MAX,
   readOperationRecord,
   readTouchedKeys,
   type TouchedKey,
@@ -35,9 +36,6 @@ import {
 } from '../../../base/stored-value.ts';
 import { touchedKeys } from './touched-keys.ts';
 import type { IdempotencyKey, AtomicMutation } from './atomic-mutation.ts';
-
-/** Larger responses to transactions are not stored for repetitions, only that the transaction was applied. Bytes. */
-export const RECORD_PAYLOAD_BYTES_MAX = 64 * 1024;
 
 /** Most requests with one idempotency key whose outcomes a merge keeps. Repetitions of others are refused. */
 const JOINED_RECORDS_MAX = 16;

@@ -589,7 +589,7 @@ const TransactionState_c195 = is.object({
   readCommitted: is.boolean,
   writes: is.arrayOf(RequestedStep_4159),
 }, 'writes');
-const StatementRequest_c99b = is.object({
+const StatementRequest_b6ff = is.object({
   atomic: is.oneOf(false),
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
   cursor: is.unicode,
@@ -602,6 +602,7 @@ const StatementRequest_c99b = is.object({
   maxStalenessMs: is.number,
   meter: WriteMeter_acf4,
   minRevision: is.number,
+  onReads: is.callable,
   onRepeatable: is.callable,
   parameters: is.arrayOf(is.unicode),
   permit: is.callable,
@@ -1397,7 +1398,7 @@ export const CLIENT = {
   watch: throws({ query: WatchQuery_80fe, sink: WatchSink_0357 }),
 };
 export const STATEMENTS = {
-  page: rejects({ request: StatementRequest_c99b }),
+  page: rejects({ request: StatementRequest_b6ff }),
 };
 export const COORDINATION = {
   grantLease: rejects({ ttlMs: is.number, options: is.optional(WriteOptions_5b4a) }),

@@ -5,13 +5,16 @@
 import { execFileSync } from 'node:child_process';
 import { existsSync } from 'node:fs';
 import { dirname, join } from 'node:path';
-import { TYPESCRIPT_FLAGS } from '../tools/node/project-node.mjs';
 
 const { env } = process;
 const root = dirname(import.meta.dirname);
 const directories = ['client', 'server'].map((name) => join(import.meta.dirname, name));
 /** npm lists the URLs of the git dependencies that it is preparing, the innermost one last. */
 const url = env['_PACOTE_NO_PREPARE_']?.split('\n').at(-1);
+const prepack = join(import.meta.dirname, 'prepack.ts');
+
+// npm runs the script again in the installed package, because `@holdfast/client` links to it.
+if (!existsSync(prepack)) process.exit(0);
 
 if (env.npm_config_global === 'true' || env.npm_config_location === 'global') {
   // npm would link to its temporary clone, delete that, and report success.
@@ -20,7 +23,7 @@ if (env.npm_config_global === 'true' || env.npm_config_location === 'global') {
     `npm install --global "./$(npm pack --silent '${url ?? `git+file://${root}`}')"`,
   );
 } else if (url !== undefined) {
-  const prepack = join(import.meta.dirname, 'prepack.ts');
+  const { TYPESCRIPT_FLAGS } = await import('../tools/node/project-node.mjs');
   execFileSync(process.execPath, [...TYPESCRIPT_FLAGS, prepack, ...directories], { stdio: 'inherit' });
 } else if (
   (env.npm_config_local_prefix ?? root) !== root &&

@@ -105,9 +105,13 @@ async function followReadme(project: string): Promise<void> {
 }
 
 describe('npm install git+<URL>', { timeout: STEP_MS_MAX }, () => {
-  it('installs the servers, the command and the client', async () => {
+  it('installs the servers, the command and the client, and upgrades them', async () => {
     const project = createProject('from-git');
     await run(project, `npm install ${url}`);
+    await run(clone, 'git -c user.name=Ada -c user.email=ada@example.com commit -q --allow-empty -m next');
+    await run(project, `npm install ${url}`);
+    const next = (await run(clone, 'git rev-parse HEAD')).trim();
+    expect(readFileSync(join(project, 'package-lock.json'), 'utf8')).toContain(next);
     await followReadme(project);
   });
 
@@ -131,8 +135,14 @@ describe('npm install git+<URL>', { timeout: STEP_MS_MAX }, () => {
     expect(dependenciesOf('.')).toEqual({
       ...dependenciesOf('packages/client'),
       ...dependenciesOf('packages/server'),
-      '@holdfast/client': 'file:packages/client',
+      '@holdfast/client': 'file:.',
     });
+  });
+
+  it('exports what the package of the client does', () => {
+    const read = (path) => readFileSync(join(ROOT, path, 'package.json'), 'utf8');
+    const { exports } = JSON.parse(read('packages/client').replaceAll('./dist/', './packages/client/dist/'));
+    expect(JSON.parse(read('.')).exports).toMatchObject(exports);
   });
 });
 

@@ -57,6 +57,7 @@ const TRIMMED_SHARE = 0.75;
 /** A data node in this process. */
 export interface RunningDataNode extends Required<Running> {
   readonly node: Pick<Node, 'status' | 'recordRemoval'>;
+  readonly readiness: Pick<Readiness, 'reason'>;
 }
 
 /** The composition root: creates every object of the process once, and starts it. */
@@ -207,6 +208,7 @@ export async function startDataNode(settings: Settings, log: Logger, fatal: Fata
   }
   return {
     node: transport.node,
+    readiness,
     countRequests: () => transport.node.requestCount,
     readRotation: () => readRotation(transport.node),
     async stop() {

@@ -22,8 +22,12 @@ export async function startSingle(settings: SingleSettings, log: Logger, fatal: 
   let isStopping = false;
   // In a cluster that has grown, the node is ready only when a majority is back, which can take any time.
   void (async () => {
-    while (!isStopping && !dataNode.node.status().ready) await pause(POLL_MS);
-    if (!isStopping) console.error(welcome(settings));
+    for (; !isStopping; await pause(POLL_MS)) {
+      const status = dataNode.node.status();
+      if (status.ready) return console.error(welcome(settings));
+      if (status.ranges.some(({ stopped }) => stopped !== undefined))
+        return console.error(`\nHoldfast is not ready: ${dataNode.readiness.reason}`);
+    }
   })();
   return {
     ...workload,

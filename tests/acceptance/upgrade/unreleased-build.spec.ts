@@ -7,6 +7,7 @@ import { prepareBuild } from '../../../tools/release/prepare-build.ts';
 import { command, commandOfBuild } from '../../framework/command.ts';
 import { LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { freePortSettings, Script, START } from '../../framework/npm-start.ts';
+import { LAUNCHED_KEY } from '../../framework/patient-client.ts';
 
 const WRITTEN = { 'b/row': 1, 'y/row': 2 };
 const root = mkdtempSync(join(tmpdir(), 'holdfast-unreleased-'));
@@ -85,6 +86,36 @@ it('npm start is not ready on its directories, names the cause, and keeps runnin
   await expect.poll(() => script.output).toMatch(/Holdfast is (not )?ready/);
   expect(script.output).toMatch(/is not ready\..*\n +node-\d: .*range \d+ cannot apply entry \d+ of its log/);
   expect(script.output).toContain('The processes keep running');
+});
+
+it('neither is a single process', async () => {
+  const ports = await freePortSettings();
+  const settings = { HOLDFAST_DATA_DIR: join(root, 'single'), HOLDFAST_ROOT_KEY: LAUNCHED_KEY, ...ports };
+  const start = async (entry) => {
+    const script = new Script([entry, '--single'], settings);
+    const stop = async () => {
+      script.process.kill();
+      await script.ended;
+    };
+    onTestFinished(stop);
+    await expect.poll(() => script.output).toMatch(/Holdfast is (not )?ready/);
+    return { script, stop };
+  };
+  const old = await start(join(build, 'dist', 'start.js'));
+  const variables = {
+    HOLDFAST_URL: `http://127.0.0.1:${ports.HOLDFAST_GATEWAY_PORT}`,
+    HOLDFAST_TOKEN: LAUNCHED_KEY,
+  };
+  for (const args of [
+    ['range', 'split', 'default', 'm'],
+    ['query', "INSERT INTO default (_key, n) VALUES ('a', 1), ('z', 2)"],
+  ]) {
+    const { code, err } = await commandOfBuild(build, args, variables);
+    expect(code, err).toBe(0);
+  }
+  await old.stop();
+  const { script } = await start(START);
+  expect(script.output).toMatch(/is not ready: .*range \d+ cannot apply entry \d+ of its log/);
 });
 
 it('the same directories open after the old build has compacted them, and migrations continue', async () => {

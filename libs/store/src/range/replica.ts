@@ -51,6 +51,7 @@ export class Replica {
   readonly #clock: HybridClock;
   readonly #observer: NodeObserver;
   readonly #buggify: Buggify<NodeBuggifyPoint>;
+  readonly #lastAtStart: number;
   readonly #builders: CommandBuilders;
   readonly #sleep = new SleepPolicy();
   readonly #layout: LayoutListener;
@@ -84,6 +85,7 @@ export class Replica {
     readonly buggify?: Buggify<NodeBuggifyPoint>;
   }) {
     this.raft = parts.raft;
+    this.#lastAtStart = parts.raft.last;
     this.log = parts.log;
     this.proposals = new Proposals(parts.builders);
     this.admission = new IndexAdmission(parts.admission, this);
@@ -201,9 +203,15 @@ export class Replica {
     return this.raft.leader;
   }
 
-  /** Since its start, this replica has applied what was committed before: it can take part in a majority without delay. */
+  /**
+   * Since its start, this replica has applied its own log and what was committed before. So it can read that log, and take part in a
+   * majority without delay.
+   */
   get hasCaughtUp(): boolean {
-    return this.isLeader || this.applier.applied.index >= this.raft.missedUpTo;
+    const { index } = this.applier.applied;
+    // A new leader can have cut the end of the log.
+    if (index < Math.min(this.#lastAtStart, this.raft.last)) return false;
+    return this.isLeader || index >= this.raft.missedUpTo;
   }
 
   /** For some time, the disk of this node has written nothing of what the others have committed. */

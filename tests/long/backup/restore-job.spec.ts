@@ -111,7 +111,19 @@ it('a half-applied statement returns paused, and continues with its first NOW()'
     'default',
     '--rollback',
   );
-  expect(rolledBack.attention).toMatchObject([{ kind: 'job', problem: expect.stringContaining(id) }]);
+  expect(rolledBack.attention).toMatchObject([{ command: expect.stringContaining('from=base64url:') }]);
+  const inPart = await holdfast(
+    source,
+    'backup',
+    'restore',
+    backups,
+    '--keyspace',
+    'default',
+    '--prefix',
+    '1',
+    '--rollback',
+  );
+  expect(inPart.attention).toMatchObject([{ command: `holdfast job show ${id}` }]);
 
   await using target = await LaunchedCluster.start({ isSingle: true });
   const { attention } = await holdfast(

@@ -231,8 +231,9 @@ class RestoreRun {
     if (target !== undefined && companion !== undefined) await this.#addCompanion(companion, to);
     // After the switch of an interrupted attempt, only the backup tells what the keyspace had.
     const before = target?.id === this.#targetId ? target : { ...source, name: to };
+    const isExact = prefix === '' && (mode === 'rollback' || this.#targetId === 0);
     const jobs = listUnfinishedJobs(system, world.clock.wallMs()).flatMap((job) =>
-      job.keyspace === keyspace && to === keyspace ? (job.ofKeyspace ?? []) : [],
+      job.keyspace === keyspace && to === keyspace ? (job.ofKeyspace(isExact) ?? []) : [],
     );
     if (this.#targetId === 0 && to !== keyspace) return revision;
     const ended = this.#targetId === 0 ? listEndedWithKeyspace(system, to, world.clock.wallMs()) : [];

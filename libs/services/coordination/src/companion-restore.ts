@@ -41,6 +41,8 @@ export interface BackedUpCompanion {
 /** The row `R` + source. Every transaction that adds messages checks and advances it, so that each is added once. */
 interface Progress {
   readonly revision: number;
+  /** The moment of the previous restore, which has added the messages up to it; 0: none. */
+  readonly after: number;
   /** The next stage; `QUEUE_STAGES` when the restore is complete. */
   readonly stage: number;
   /** The number of rows of that stage that are done, without those that expire. */
@@ -59,10 +61,10 @@ export class CompanionRestore {
 
   /**
    * Whether the target lacks what the backup has. It does not if it is the source and has queues or producers, or if a restore has
-   * given it those of the source: they have moved on since.
+   * given it the same moment or a later one: they have moved on since.
    *
    * @param isSameCluster whether a name of a companion means the same in the backup and here
-   * @throws HoldfastError `HF_CONFLICT` if the restore of another moment was interrupted
+   * @throws HoldfastError `HF_CONFLICT` if the restore of another moment was interrupted, or if messages would follow newer ones
    */
   async isMissing(
     backup: BackedUpCompanion,
@@ -70,18 +72,34 @@ export class CompanionRestore {
     options: RequestOptions,
   ): Promise<boolean> {
     const { source, target, revision } = backup;
-    const call = new Call(this.#transport, options);
-    if (!(await this.#keyspaces.isActive(target, call.remaining))) return true;
-    const progress = (await call.read<Progress>(toProgress(backup)))?.value;
-    if (progress === undefined) {
-      if (!isSameCluster || source !== target) return true;
-      const limits = { before: 'r', rowsMax: 1, keysOnly: true };
-      return (await call.scan({ keyspace: target, key: 'p' }, limits)).rows.length === 0;
+    const call = (): Call => new Call(this.#transport, options);
+    if (!(await this.#keyspaces.isActive(target, call().remaining))) return true;
+    const progress = await call().read<Progress>(toProgress(backup));
+    if (progress !== undefined && progress.value.stage < QUEUE_STAGES) {
+      if (progress.value.revision === revision) return true;
+      throw conflict(
+        'the restore of another moment has added a part of its messages: complete that one first',
+      );
     }
-    if (progress.stage === QUEUE_STAGES) return false;
-    if (progress.revision === revision) return true;
-    const detail = 'the restore of another moment has added a part of its messages: complete that one first';
-    throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+    if (isSameCluster && source === target) {
+      const limits = { before: 'r', rowsMax: 1, keysOnly: true };
+      return (await call().scan({ keyspace: target, key: 'p' }, limits)).rows.length === 0;
+    }
+    const after = progress?.value.revision ?? 0;
+    if (revision <= after) return false;
+    let checked: string | undefined;
+    for await (const { name, keys, row } of queueRows(backup, after)) {
+      if (name === checked || findQueueStage(keys, row) === -1) continue;
+      checked = name;
+      const uses = await Promise.all(
+        [keys.counter('enqueued'), keys.in('claim')].map((one) => call().read(one)),
+      );
+      if (uses.some((use) => use !== undefined && use.revision > (progress?.revision ?? 0)))
+        throw conflict(
+          `the queue ${JSON.stringify(name)} has been used since, so the messages of the backup would follow newer ones: delete that queue and its feeds, or the keyspace, or restore into another keyspace`,
+        );
+    }
+    return true;
   }
 
   /**
@@ -95,19 +113,24 @@ export class CompanionRestore {
     const place = toProgress(backup);
     const stored = await call().read<Progress>(place);
     let revision = stored?.revision;
+    const resumed = stored?.value.revision === backup.revision ? stored.value : undefined;
+    const {
+      after,
+      stage: first,
+      rows: done,
+    } = resumed ?? { after: stored?.value.revision ?? 0, stage: 0, rows: 0 };
     const advance = async (draft: Draft, stage: number, rows: number): Promise<void> => {
-      const progress: Progress = { revision: backup.revision, stage, rows };
+      const progress: Progress = { revision: backup.revision, after, stage, rows };
       const commit = await call().commit(draft.check(place, revision ?? false).put(place, progress));
       if (!commit.succeeded)
         throw new HoldfastError('HF_CONFLICT', { detail: 'another restore adds the same messages' });
       ({ revision } = commit);
     };
-    const { stage: first, rows: done } = stored?.value ?? { stage: 0, rows: 0 };
-    if (stored === undefined) await advance(new Draft(), 0, 0);
+    if (resumed === undefined) await advance(new Draft(), 0, 0);
     // A feed can claim only a queue without messages, and a schedule looks for its last one.
     await this.#producers(backup, FEED_KIND, call);
     for (let stage = first; stage < QUEUE_STAGES; stage++) {
-      for await (const { keys, writer, rows } of batches(backup, stage, stage === first ? done : 0)) {
+      for await (const { keys, writer, rows } of batches(backup, after, stage, stage === first ? done : 0)) {
         await advance(writer.finish(), stage, rows);
         while (writer.usesInbox && !(await drainInbox(keys, call())));
       }
@@ -164,6 +187,21 @@ function toProgress({ source, target }: BackedUpCompanion): Place {
   return { keyspace: target, key: `R${source}` };
 }
 
+function conflict(detail: string): HoldfastError {
+  return new HoldfastError('HF_CONFLICT', { detail, retryable: false });
+}
+
+/** The rows of queues that were written after a revision, with the keys of their queues in the target. */
+async function* queueRows(
+  backup: BackedUpCompanion,
+  after: number,
+): AsyncGenerator<{ readonly name: string; readonly keys: QueueKeys; readonly row: BackedUpRow }> {
+  for await (const row of backup.rows('q')) {
+    const name = row.key.slice(1, row.key.indexOf('\0'));
+    if (row.revision > after) yield { name, keys: new QueueKeys(backup.target, name), row };
+  }
+}
+
 interface Batch {
   readonly keys: QueueKeys;
   readonly writer: QueueWriter;
@@ -173,12 +211,15 @@ interface Batch {
 }
 
 /** The transactions of one stage, each for one queue. @param done see {@link Progress.rows} */
-async function* batches(backup: BackedUpCompanion, stage: number, done: number): AsyncGenerator<Batch> {
+async function* batches(
+  backup: BackedUpCompanion,
+  after: number,
+  stage: number,
+  done: number,
+): AsyncGenerator<Batch> {
   let batch: Batch | undefined;
   let rows = 0;
-  for await (const row of backup.rows('q')) {
-    const name = row.key.slice(1, row.key.indexOf('\0'));
-    const keys = new QueueKeys(backup.target, name);
+  for await (const { keys, row } of queueRows(backup, after)) {
     if (findQueueStage(keys, row) !== stage) continue;
     // Another attempt can see fewer of the rows that expire. Writing one twice does no harm.
     if (row.ttlMs === undefined && ++rows <= done) continue;
@@ -190,7 +231,7 @@ async function* batches(backup: BackedUpCompanion, stage: number, done: number):
       }
     }
     batch ??= { keys, writer: new QueueWriter(new Draft(), keys), rows: 0, bytes: 0 };
-    restoreQueueRow(batch.writer, keys, row);
+    restoreQueueRow(batch.writer, keys, row, after);
     batch.rows = Math.max(rows, done);
     batch.bytes += row.value.length;
   }

@@ -27,8 +27,12 @@ export interface UnfinishedJob {
   readonly attention: Attention;
   /** The keyspace that it changes. */
   readonly keyspace: string | undefined;
-  /** For the restore of that keyspace alone, in which the job cannot continue; undefined before its first change. */
-  readonly ofKeyspace: Attention | undefined;
+  /**
+   * For the restore of that keyspace alone, in which the job cannot continue; undefined before its first change.
+   *
+   * @param isExact all rows are now as in the backup. Otherwise the job may have changed some of the remaining ones since.
+   */
+  ofKeyspace(isExact: boolean): Attention | undefined;
 }
 
 /** The open statement jobs, and those that have failed or were cancelled after a part of their changes. */
@@ -52,14 +56,22 @@ export function listUnfinishedJobs({ jobs }: SystemRows, nowMs: number): readonl
     const query = parameters?.query ?? '';
     return {
       keyspace: parameters?.keyspace,
-      ofKeyspace:
-        changed === 0
-          ? undefined
+      ofKeyspace(isExact) {
+        if (changed === 0) return undefined;
+        const problem = `At the restored moment, the job ${id} had changed only the rows before the key base64url:${next}.`;
+        const operands = [`query=${query}`, `from=base64url:${next}`];
+        return isExact
+          ? {
+              kind: 'job',
+              problem: `${problem} The command changes the others, with a new NOW(). Remove its comment sign, and run it only once.`,
+              command: `# ${formatCommand('holdfast job start statement', operands)}`,
+            }
           : {
               kind: 'job',
-              problem: `The job ${id} had changed only ${changed} of the restored rows. The command changes the others, with a new NOW(). Remove its comment sign, and run it only once.`,
-              command: `# ${formatCommand('holdfast job start statement', [`query=${query}`, `from=base64url:${next}`])}`,
-            },
+              problem: `${problem} Restored rows from that key on lack its change.`,
+              command: formatCommand('holdfast job show', [id]),
+            };
+      },
       rows: rows.map((one) => ({ ...one, expiresAtMs: Math.max(one.expiresAtMs, nowMs + KEPT_MS) })),
       attention: {
         kind: 'job',

@@ -96,6 +96,23 @@ describe('a deleted keyspace', () => {
     });
   });
 
+  it('gets the further messages from the restore of a later moment', async () => {
+    const world = new World();
+    await world.run(async () => {
+      await world.client.keyspaces.create('shop');
+      const shop = world.client.keyspace('shop');
+      const backups = [];
+      for (const n of [1, 2]) {
+        await shop.atomic().set(`orders/${n}`, n).enqueue(shop.queue('placed'), n, { group: 'g' }).commit();
+        backups.push((await createBackup(world.backups)).id);
+      }
+      await world.client.keyspaces.delete('shop');
+      for (const backup of [...backups, ...backups])
+        await restoreBackup(world.backups, { part, backup, rollback: true });
+      expect((await world.drain('shop', 'placed')).map(({ body }) => body)).toEqual([1, 2]);
+    });
+  });
+
   it('leaves them out of a copy', async () => {
     const world = new World();
     await world.run(async () => {
@@ -113,6 +130,9 @@ describe('a deleted keyspace', () => {
       await world.client.keyspaces.create('shop');
       const shop = world.client.keyspace('shop');
       await shop.queue('placed').enqueue('new');
+      await expect(restoreBackup(world.backups, { part })).rejects.toThrow('"placed" has been used since');
+      expect(await shop.get('orders/1')).toBeUndefined();
+      await shop.queue('placed').delete();
       await shop.schedules.put('report', { cron: '@yearly', queue: 'reports', body: { n: 2 } });
 
       // Each attempt loses its backup at a later read.
@@ -141,10 +161,6 @@ describe('a deleted keyspace', () => {
       expect(restored.attention).toMatchObject([{ command: 'holdfast feed restart search --keyspace shop' }]);
       await restoreBackup(world.backups, { part, overwrite: true });
 
-      expect((await shop.queue('placed').stats()).ready).toBe(2);
-      const [first, second] = await shop.queue('placed').receive({ maxMessages: 2 });
-      await second.acknowledge();
-      await first.retry({ delayMs: 0 });
       await expectReturned(world, 'shop', filled);
       expect((await shop.schedules.get('report')).body).toEqual({ n: 2 });
     });

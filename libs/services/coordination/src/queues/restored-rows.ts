@@ -40,8 +40,15 @@ export function findQueueStage(keys: QueueKeys, { key }: BackedUpRow): number {
   return STAGES.findIndex((lanes) => lanes.includes(lane));
 }
 
-/** A message that was in flight is delivered again, and so is a dead event, for which its group waits. */
-export function restoreQueueRow(writer: QueueWriter, keys: QueueKeys, row: BackedUpRow): void {
+/**
+ * A message that was in flight is delivered again, and so is a dead event, for which its group waits.
+ *
+ * @param after only messages that were enqueued after this revision
+ */
+export function restoreQueueRow(writer: QueueWriter, keys: QueueKeys, row: BackedUpRow, after: number): void {
+  const restore = (message: Message, isDead = false): void => {
+    if (message.revision > after) writer.restore(message, isDead);
+  };
   const place = { keyspace: keys.keyspace, key: row.key };
   switch (row.key[keys.prefix.length]) {
     case Lane.overflow:
@@ -52,14 +59,14 @@ export function restoreQueueRow(writer: QueueWriter, keys: QueueKeys, row: Backe
       return;
     case Lane.dead: {
       const message = parseValue<Message>(row.value);
-      return writer.restore(message, message.source === undefined);
+      return restore(message, message.source === undefined);
     }
     case Lane.parked:
-      return writer.restore(parseValue<Parked>(row.value).message);
+      return restore(parseValue<Parked>(row.value).message);
     case Lane.groups:
-      return writer.restore(parseValue<Message>(row.value));
+      return restore(parseValue<Message>(row.value));
     default:
       for (const entry of parseValue<readonly InboxEntry[]>(row.value))
-        if (typeof entry !== 'string') writer.restore(toMessage(entry, row));
+        if (typeof entry !== 'string') restore(toMessage(entry, row));
   }
 }

@@ -46,6 +46,8 @@ it.each([
   ['loose', FORM, DOCUMENT, false],
   ['indexed', 'text/plain;charset=UTF-8', DOCUMENT, false],
   ['indexed', 'Text/Plain', '[]', false],
+  ['indexed', 'text/json', DOCUMENT, false],
+  ['plain', FORM, `\ufeff${DOCUMENT}`, false],
   ['plain', 'text/plain', DOCUMENT, true],
   ['plain', FORM, 'email=ada', true],
   ['indexed', FORM, '42', true],

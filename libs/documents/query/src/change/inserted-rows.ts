@@ -17,7 +17,12 @@ export function withSourceExpiry({ at, query, columns }: InsertSource): ParsedQu
   const { statement } = query;
   if (columns.includes('_expires_at') || (statement.kind !== 'select' && statement.kind !== 'join'))
     return query;
-  const isMerged = statement.distinct || statement.groupBy.length > 0 || statement.having !== undefined;
+  const hasKey =
+    statement.kind === 'select' &&
+    statement.items?.some(({ expression }) => expression.kind === 'column' && expression.name === '_key') !==
+      false;
+  const isMerged =
+    (statement.distinct && !hasKey) || statement.groupBy.length > 0 || statement.having !== undefined;
   if (isMerged || query.hasAggregates) return query;
   if (statement.kind === 'join' && statement.tables[0]?.kind !== 'keyspace') return query;
   const place = statement.kind === 'join' ? { table: 0 } : {};

@@ -146,6 +146,7 @@ it('copies a row that expires only if the statement says what becomes of its exp
       '(a, b, _key) SELECT * FROM users, UNNEST(tags) AS tag',
       '(_key) SELECT tag FROM users, UNNEST(tags) AS tag',
       '(_key) SELECT DISTINCT ON (n) _key FROM users ORDER BY n',
+      '(_key, n) SELECT DISTINCT _key, n FROM users',
     ]) {
       const insert = `INSERT INTO copy ${rest}`;
       await expect(client.query(insert).changes(), insert).rejects.toThrow('add the column _expires_at');

@@ -20,7 +20,10 @@ const FILES = [
   'tests/integration/adapters/unstorage.spec.ts',
 ];
 /** The tests of the release that must fail, as `file: title`, each with words of the changelog's upgrade step for the break. */
-const BREAKS: Readonly<Record<string, string>> = {};
+const BREAKS: Readonly<Record<string, string>> = {
+  'tests/acceptance/guides/typescript.spec.ts: docs/guide/models.md': '-- based-on:',
+  'tests/acceptance/guides/python.spec.ts: docs/guide/models.md': '-- based-on:',
+};
 
 let tree: string;
 beforeAll(() => {

@@ -10,7 +10,7 @@ const PAGES = join(ROOT, 'docs', 'operations');
 const runbooks = readdirSync(join(PAGES, 'runbooks')).map((name) => join('runbooks', name));
 const text = ['observe.md', ...runbooks].map((page) => readFileSync(join(PAGES, page), 'utf8')).join('\n');
 
-/** The commands of the pages in the order of the test, and what each prints. `ID` is a failed drill. */
+/** The commands of the pages in the order of the test, and what each prints. `ID` is a failed drill, or an API key. */
 const COMMANDS: Readonly<Record<string, RegExp>> = {
   'curl http://NODE:7721/healthz': /"status":"ok"/,
   'curl http://NODE:7721/readyz': /"status":"ready"/,
@@ -36,12 +36,14 @@ const COMMANDS: Readonly<Record<string, RegExp>> = {
   'holdfast webhook list': /QUEUE.*paused/,
   'holdfast webhook rotate QUEUE': /whsec_/,
   'holdfast webhook resume QUEUE': /^$/,
+  'holdfast webhook resume QUEUE --owner-key ID': /^$/,
   'holdfast queue stats QUEUE': /dead/i,
   'holdfast queue messages QUEUE --state delayed --json': /^(\[\])?\s*$/,
   'holdfast queue redrive QUEUE --all': /^$/,
   'holdfast schedule list': /NAME/,
   'holdfast feed put FEED --queue QUEUE': /FEED/,
   'holdfast feed restart FEED --include-existing': /FEED/,
+  'holdfast feed restart FEED --owner-key ID': /FEED/,
   'holdfast compact': /compaction .*done/,
 };
 
@@ -65,6 +67,9 @@ it('the commands show and do what the pages say', async () => {
   const [failed] = JSON.parse((await holdfast('job', 'list', '--state', 'failed', '--json')).out) as [
     { readonly id: string },
   ];
+  const owner = JSON.parse(
+    (await holdfast('api-key', 'create', '--tenant', 'ops', '--grant', 'admin:*', '--json')).out,
+  );
 
   for (const [line, output] of Object.entries(COMMANDS)) {
     if (line.includes('feed restart')) {
@@ -74,6 +79,7 @@ it('the commands show and do what the pages say', async () => {
       await holdfast('backup', 'restore', place, '--keyspace', 'default', '--rollback');
     }
     const [program, ...args] = line
+      .replace('--owner-key ID', `--owner-key ${owner.id}`)
       .replace(/\bID\b/, failed.id)
       // In a terminal, the command would ask.
       .replace('delete NAME', 'delete NAME --yes')

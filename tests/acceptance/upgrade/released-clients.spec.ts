@@ -3,7 +3,7 @@
  * documentation in both languages, the scenarios of its Python client, and its adapters.
  */
 import { execFile } from 'node:child_process';
-import { mkdirSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, rmSync, statSync, symlinkSync, utimesSync, writeFileSync } from 'node:fs';
 import { delimiter, join, relative } from 'node:path';
 import { promisify } from 'node:util';
 import { beforeAll, expect, it } from 'vitest';
@@ -23,7 +23,10 @@ const FILES = [
 const BREAKS: Readonly<Record<string, string>> = {
   'tests/acceptance/guides/typescript.spec.ts: docs/guide/models.md': '-- based-on:',
   'tests/acceptance/guides/python.spec.ts: docs/guide/models.md': '-- based-on:',
+  'tests/acceptance/packages/python-client.spec.ts: the Python client passes test_declarations.py':
+    '-- based-on:',
 };
+const STAMP = join(ROOT, '.holdfast', 'servers', 'dist', 'complete');
 
 let tree: string;
 beforeAll(() => {
@@ -42,6 +45,9 @@ beforeAll(() => {
 it.each(FILES)('pass %s', async (file) => {
   const report = join(tree, '.holdfast', 'report.json');
   rmSync(report, { force: true });
+  // The command of the release would replace servers that are older than its sources with its own.
+  utimesSync(STAMP, new Date(), new Date());
+  const { mtimeMs } = statSync(STAMP);
   const variables = Object.entries(process.env).filter(([name]) => !/^(VITEST|UPDATE)/.test(name));
   const PATH = [join(tree, 'node_modules', '.bin'), process.env['PATH']].join(delimiter);
   const args = ['run', file, '--reporter=json', `--outputFile=${report}`];
@@ -50,6 +56,7 @@ it.each(FILES)('pass %s', async (file) => {
     promisify(execFile)('vitest', args, { cwd: tree, env: { ...Object.fromEntries(variables), PATH } }),
   ]);
 
+  expect(statSync(STAMP).mtimeMs, 'the servers are still those of the checkout').toBe(mtimeMs);
   const [{ name, assertionResults: tests }] = JSON.parse(readFileSync(report, 'utf8')).testResults;
   expect([relative(tree, name), tests.length > 0]).toEqual([file, true]);
   const failed = tests.filter(({ status }) => status !== 'passed');

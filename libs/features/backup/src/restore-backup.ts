@@ -217,25 +217,22 @@ class RestoreRun {
       const detail = `${to} has been replaced since the interrupted attempt, which may have taken effect: begin a new restore if you still want it`;
       throw new HoldfastError('HF_CONFLICT', { detail, outcome: 'unknown', retryable: false });
     }
-    const found = await RestoredCompanion.find(world, selection, system, signal);
     // A copy or a prefix must not repeat the work of the original, and a keyspace that has its queues keeps them.
-    const returns =
-      to === keyspace &&
-      prefix === '' &&
-      (target === undefined || (target.replication === 'raft' && (await found?.isMissingIn(target))));
-    const companion = returns === true ? found : undefined;
+    const returns = to === keyspace && prefix === '' && (target?.replication ?? 'raft') === 'raft';
+    const found = returns ? await RestoredCompanion.find(world, selection, system, signal) : undefined;
+    const companion = target === undefined || (await found?.isMissingIn(target)) ? found : undefined;
     const revision =
       target === undefined
         ? await this.#staged(selection, to, undefined, mode, system, companion)
         : await this.#intoExisting(selection, target, mode, system);
     if (target !== undefined && companion !== undefined) await this.#addCompanion(companion, to);
+    if (this.#targetId === 0 && to !== keyspace) return revision;
     // After the switch of an interrupted attempt, only the backup tells what the keyspace had.
     const before = target?.id === this.#targetId ? target : { ...source, name: to };
     const isExact = prefix === '' && (mode === 'rollback' || this.#targetId === 0);
     const jobs = listUnfinishedJobs(system, world.clock.wallMs()).flatMap((job) =>
       job.keyspace === keyspace && to === keyspace ? (job.ofKeyspace(isExact) ?? []) : [],
     );
-    if (this.#targetId === 0 && to !== keyspace) return revision;
     const ended = this.#targetId === 0 ? listEndedWithKeyspace(system, to, world.clock.wallMs()) : [];
     this.attention = [...ended, ...jobs, ...(await finishKeyspace(world, before, signal))];
     return revision;

@@ -1,8 +1,9 @@
 import { join } from 'node:path';
+import { until } from '@holdfast/launcher';
 import { expect, it } from 'vitest';
 import { command } from '../../framework/command.ts';
 import { Http } from '../../framework/http.ts';
-import { LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 
 const JSON_TYPE = { 'content-type': 'application/json' };
 
@@ -82,4 +83,60 @@ it('writes to other prefixes wait while the restore of one prefix replaces their
   isRestored = true;
   const results = await Promise.all(writers);
   expect(results).toEqual(results.map(({ key }) => ({ key, failures: [], lost: 0 })));
+});
+
+it('a statement job outlasts the restore of other keys, and fails at that of its own', async () => {
+  await using cluster = await LaunchedCluster.start({ isSingle: true });
+  await using db = await cluster.connect('http://');
+  const variables = { HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_TOKEN: cluster.rootKey };
+  const backups = join(cluster.directory, 'manual');
+  const backup = async (...args) => {
+    const { code, out, err } = await command(['backup', ...args, '--json'], variables);
+    expect(code, err).toBe(0);
+    return JSON.parse(out);
+  };
+  const restore = (prefix) =>
+    backup('restore', backups, '--keyspace', 'shop', '--prefix', prefix, '--rollback');
+  await db.keyspaces.create('shop');
+  await db.keyspace('shop').setMany(Array.from({ length: 300 }, (_, i) => [`kept/${i}`, { n: 0 }]));
+  await db.keyspace('shop').set('lost/a', { n: 0 });
+  const listCounts = async () => (await db.query('SELECT n FROM shop GROUP BY n').all()).map(({ n }) => n);
+  // The rate limit keeps the jobs open.
+  const { key } = await db.access.createKey({
+    tenant: 'acme',
+    grants: [{ keyspace: 'shop', role: 'write' }],
+    limits: { requestsPerSecond: 20 },
+  });
+  const asOwner = async (...args) => {
+    const own = { HOLDFAST_ADMIN: cluster.adminUrl, HOLDFAST_TOKEN: key };
+    return JSON.parse((await command(['job', ...args, '--json'], own)).out);
+  };
+  const start = async (n) => {
+    const query = `query=UPDATE shop SET n = n + 1 WHERE _key LIKE 'kept/%'`;
+    const { id } = await asOwner('start', 'statement', query, 'batch_size=20', '--no-wait');
+    await until('a batch is done', WAIT_MS_MAX, async () => (await listCounts()).includes(n));
+    return id;
+  };
+  const show = (id) => cluster.call(cluster.adminUrl, 'GET', `/v1/jobs/${id}`);
+  const awaitEnd = (id) =>
+    until('the job ends', 4 * WAIT_MS_MAX, async () => {
+      const job = await show(id);
+      return ['done', 'failed'].includes(job.state) && job;
+    });
+
+  const untouched = await start(1);
+  await backup('create', '--to', backups);
+  for (let i = 0; i < 2; i++) expect((await restore('lost/')).attention).toEqual([]);
+  expect((await show(untouched)).state).not.toBe('done');
+  expect(await awaitEnd(untouched)).toMatchObject({ state: 'done', result: { changed: 300 } });
+  expect(await db.query('SELECT _key, n FROM shop WHERE n <> 1').all()).toEqual([{ _key: 'lost/a', n: 0 }]);
+  expect(await asOwner('show', untouched)).toMatchObject({ state: 'done' });
+
+  const touched = await start(2);
+  await restore('kept/1');
+  await restore('lost/');
+  expect(await awaitEnd(touched)).toMatchObject({
+    state: 'failed',
+    error: { code: 'HF_KEYSPACE_NOT_FOUND' },
+  });
 });

@@ -54,7 +54,7 @@ export {
 } from './ids.ts';
 export { BLOOM_LINE_BYTES } from './fill-bloom.ts';
 export { type Kernels, pureKernels } from './kernels.ts';
-export { intersection, isWithin, overlaps, type KeyInterval } from './key-interval.ts';
+export { hasPrefixAmong, intersection, isWithin, overlaps, type KeyInterval } from './key-interval.ts';
 export { compareToBound, KEYSPACE_ID_BYTES } from './key-order.ts';
 export { KeyedMutex } from './keyed-mutex.ts';
 export { Latencies, type LatencyBucket } from './latencies.ts';

@@ -1,4 +1,4 @@
-import { compareBytes, maxKey, minKey } from './bytes.ts';
+import { compareBytes, maxKey, minKey, prefixEnd } from './bytes.ts';
 
 /**
  * The keys in `[start, end)`, in the order of their bytes. Where an empty `end` stands for "after all keys", the field or
@@ -21,4 +21,13 @@ export function intersection(a: KeyInterval, b: KeyInterval): KeyInterval {
 /** Whether some keys belong to both. */
 export function overlaps(a: KeyInterval, b: KeyInterval): boolean {
   return compareBytes(a.start, b.end) < 0 && compareBytes(b.start, a.end) < 0;
+}
+
+/** Whether a key with the prefix is in one of the intervals. */
+export function hasPrefixAmong(prefix: Uint8Array, keys: readonly KeyInterval[]): boolean {
+  const after = prefixEnd(prefix);
+  return keys.some(
+    ({ start, end }) =>
+      compareBytes(prefix, end) < 0 && (after === undefined || compareBytes(start, after) < 0),
+  );
 }

@@ -217,8 +217,8 @@ class RestoreRun {
       const detail = `${to} has been replaced since the interrupted attempt, which may have taken effect: begin a new restore if you still want it`;
       throw new HoldfastError('HF_CONFLICT', { detail, outcome: 'unknown', retryable: false });
     }
-    // A copy or a prefix must not repeat the work of the original, and a keyspace that has its queues keeps them.
-    const returns = to === keyspace && prefix === '' && (target?.replication ?? 'raft') === 'raft';
+    // A copy must not repeat the work of the original.
+    const returns = to === keyspace && (target?.replication ?? 'raft') === 'raft';
     const found = returns ? await RestoredCompanion.find(world, selection, system, signal) : undefined;
     const companion = target === undefined || (await found?.isMissingIn(target)) ? found : undefined;
     const revision =
@@ -231,7 +231,7 @@ class RestoreRun {
     const before = target?.id === this.#targetId ? target : { ...source, name: to };
     const isExact = prefix === '' && (mode === 'rollback' || this.#targetId === 0);
     const jobs = listUnfinishedJobs(system, world.clock.wallMs()).flatMap((job) =>
-      job.keyspace === keyspace && to === keyspace ? (job.ofKeyspace(isExact) ?? []) : [],
+      job.keyspace === keyspace && to === keyspace ? (job.ofKeyspace(selection.prefix, isExact) ?? []) : [],
     );
     const ended = this.#targetId === 0 ? listEndedWithKeyspace(system, to, world.clock.wallMs()) : [];
     this.attention = [...ended, ...jobs, ...(await finishKeyspace(world, before, signal))];

@@ -3,6 +3,7 @@ import { base64Url, EMPTY_BYTES, formatKey, fromBase64, fullJitterMs, type Rando
 import {
   type ChangedRows,
   type ChangeOutline,
+  EXPIRING_ROW,
   outlineChange,
   QueryError,
   QueryRequestError,
@@ -137,8 +138,11 @@ class Batches<T> {
     const [{ keys }, { divisibleBy }] = [this.#size, this.#outline];
     if (keys === undefined || divisibleBy === undefined) return WHOLE;
     if (this.#total === undefined) {
-      // The check reads all rows, so it is repeated only after an edit of the statement, which discards `pinned`.
-      if (progress?.pinned === undefined) await checkInsertedKeys(this.#run, this.#outline);
+      // The checks read all rows, so they are repeated only after an edit of the statement, which discards `pinned`.
+      if (progress?.pinned === undefined) {
+        await checkExpiries(this.#run, this.#outline);
+        await checkInsertedKeys(this.#run, this.#outline);
+      }
       this.#total = progress?.total ?? (await this.#finder.count(divisibleBy));
     }
     return this.#finder.find(divisibleBy, fromBase64(progress?.next ?? ''), keys);
@@ -189,6 +193,13 @@ class Batches<T> {
     await this.#run.sleep(fullJitterMs(RETRY_MS, attempt, this.#run.random));
     return true;
   }
+}
+
+/** The batch of an expiring row refuses it too, but only after the earlier ones have been committed. */
+async function checkExpiries<T>(run: BatchRun<T>, { expiringRows: text }: ChangeOutline): Promise<void> {
+  if (text === undefined) return;
+  for await (const count of readColumn(run, { text, parameters: run.parameters }, 'n'))
+    if (count !== 0) throw new HoldfastError('HF_QUERY_INVALID', { detail: EXPIRING_ROW });
 }
 
 /** A batch sees only its own keys, so it would take a key that an earlier one has inserted for an existing row. */

@@ -3,11 +3,15 @@ import { bindStatement } from '../bind/bind-statement.ts';
 import { findUnusedParameter, parseParameters } from '../bind/bindings.ts';
 import type { ParsedQuery, Statement } from '../language/ast.ts';
 import { listColumnNames } from '../language/column-names.ts';
+import { ExpressionParser } from '../language/expression-parser.ts';
+import { findFrom, FromParser } from '../language/from-parser.ts';
 import { parseQuery } from '../language/parse-query.ts';
 import { QueryError } from '../language/query-error.ts';
+import { TokenStream } from '../language/token-stream.ts';
 import { tokenize } from '../language/token.ts';
 import { planJoin } from '../plan/join-plan.ts';
 import { listEverything, planSelect } from '../plan/select-plan.ts';
+import { withSourceExpiry } from './inserted-rows.ts';
 import { planStatement } from './plan-statement.ts';
 
 /** What a change reads and writes. */
@@ -28,6 +32,8 @@ export interface ChangeOutline {
    * column of this query is repeated. The query takes the parameters of the statement.
    */
   readonly insertedKeys?: { readonly text: string; readonly column: string } | undefined;
+  /** Set if the statement refuses a selected row that expires. The column `n` of this query counts such rows. */
+  readonly expiringRows?: string | undefined;
 }
 
 /**
@@ -66,12 +72,14 @@ export function outlineChange(text: string, parameters: readonly string[]): Chan
   const obstacle = findObstacle(source, select);
   if (obstacle !== undefined) return indivisible(obstacle, sources);
   const position = statement.source.columns.indexOf('_key');
-  if (hasDistinctValues(select, position)) return { target, sources, divisibleBy: sources[0] };
+  const expiringRows = withSourceExpiry(statement.source) === source ? undefined : countExpiring(source.text);
+  const outline = { target, sources, divisibleBy: sources[0], expiringRows };
+  if (hasDistinctValues(select, position)) return outline;
   const insertedKeys = {
     text: withoutOrder(source.text),
     column: listColumnNames(source.statement)[position],
   };
-  return { target, sources, divisibleBy: sources[0], insertedKeys };
+  return { ...outline, insertedKeys };
 }
 
 /** Undefined if each result depends on one row of the first keyspace, and on no other row of it. */
@@ -108,6 +116,16 @@ function isKeyWithAffixes(expression: Expression): boolean {
   return left.kind === 'literal'
     ? isKeyWithAffixes(right)
     : right.kind === 'literal' && isKeyWithAffixes(left);
+}
+
+/** A query that counts the results of this one whose row of the first keyspace expires. */
+function countExpiring(text: string): string {
+  const tokens = new TokenStream(withoutOrder(text));
+  tokens.expectWord('SELECT');
+  tokens.position += findFrom(tokens) ?? 0;
+  const { at } = tokens.take();
+  const { name } = new FromParser(tokens, new ExpressionParser(tokens)).keyspace();
+  return `SELECT COUNT("${name.replaceAll('"', '""')}"._expires_at) AS n ${tokens.text.slice(at)}`;
 }
 
 /** Sorting all results would cost much more than reading them. @param text a query without subqueries and LIMIT */

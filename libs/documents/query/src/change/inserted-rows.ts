@@ -6,6 +6,9 @@ import { EVERYTHING, type InsertedRow, type InsertSource, type ParsedQuery } fro
 import { listColumnNames } from '../language/column-names.ts';
 import { QueryError } from '../language/query-error.ts';
 
+/** Why an `INSERT … SELECT` is refused that would make a permanent copy of a row without saying so. */
+export const EXPIRING_ROW =
+  'a selected row expires: add the column _expires_at to the INSERT, and select _expires_at to keep the expiry, or NULL for none';
 /** The name of the column that no statement has written. */
 const SOURCE_EXPIRY = '\0';
 
@@ -63,12 +66,7 @@ export function toInsertedRows(
     const texts = names.map((_, i) =>
       reader.start(i) === -1 ? undefined : decodeUtf8(json.subarray(reader.start(i), reader.end(i))),
     );
-    if (toTtl(texts.at(-1)) !== 'never')
-      throw new QueryError(
-        query.text,
-        at,
-        'a selected row expires: add the column _expires_at to the INSERT, and select _expires_at to keep the expiry, or NULL for none',
-      );
+    if (toTtl(texts.at(-1)) !== 'never') throw new QueryError(query.text, at, EXPIRING_ROW);
     const key = texts[columns.indexOf('_key')];
     return {
       key: literal(at, key === undefined ? undefined : valueOfJson(key)),

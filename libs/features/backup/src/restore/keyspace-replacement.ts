@@ -1,5 +1,5 @@
 import type { KeyspaceInfo } from '@holdfast/client';
-import { EMPTY_BYTES, equalBytes, type KeyspaceId, PeriodicTask } from '@holdfast/io';
+import { decodeUtf8, EMPTY_BYTES, equalBytes, type KeyspaceId, PeriodicTask } from '@holdfast/io';
 import { encodeRestoredRowsHeader, HoldfastError, OpKind, StoredRowsReader } from '@holdfast/wire';
 import { exported } from '../cluster/exported.ts';
 import { RetentionHold } from '../cluster/retention-hold.ts';
@@ -86,7 +86,8 @@ export class KeyspaceReplacement {
       await this.#checkDefinition(JSON.stringify(indexes), schema);
       await this.#catchUp(hold, !indexes.some(hasClaims));
       await restoreSchema(world, owner.id, schema, signal);
-      await world.client.keyspaceAdmin.publish(this.#staging, name, id);
+      const prefix = decodeUtf8(this.#selection.prefix) ?? '';
+      await world.client.keyspaceAdmin.publish(this.#staging, name, id, { prefix });
     } finally {
       this.#renewals?.close();
       await hold.release();

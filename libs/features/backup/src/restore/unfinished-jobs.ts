@@ -2,7 +2,8 @@
  * A statement job that has rows left returns with its checkpoint, so that it continues with its first `NOW()`. It returns stopped,
  * because its owner can have cancelled it since the backup. Other jobs can simply be started again, and are not restored.
  */
-import { decodeJsonObject, decodeUtf8, utf8 } from '@holdfast/io';
+import { decodeJsonObject, decodeUtf8, hasPrefixAmong, utf8 } from '@holdfast/io';
+import { listUsedKeys } from '@holdfast/migrate';
 import { JOB_CHECKPOINTS, JOBS, type SystemRow, type SystemRows } from '../format/system-rows.ts';
 import { type Attention, formatCommand } from './attention.ts';
 
@@ -28,11 +29,12 @@ export interface UnfinishedJob {
   /** The keyspace that it changes. */
   readonly keyspace: string | undefined;
   /**
-   * For the restore of that keyspace alone, in which the job cannot continue; undefined before its first change.
+   * For the restore of that keyspace alone, in which the job cannot continue; undefined before its first change, and if it uses no
+   * key with the restored prefix.
    *
    * @param isExact all rows are now as in the backup. Otherwise the job may have changed some of the remaining ones since.
    */
-  ofKeyspace(isExact: boolean): Attention | undefined;
+  ofKeyspace(prefix: Uint8Array, isExact: boolean): Attention | undefined;
 }
 
 /** The open statement jobs, and those that have failed or were cancelled after a part of their changes. */
@@ -56,8 +58,8 @@ export function listUnfinishedJobs({ jobs }: SystemRows, nowMs: number): readonl
     const query = parameters?.query ?? '';
     return {
       keyspace: parameters?.keyspace,
-      ofKeyspace(isExact) {
-        if (changed === 0) return undefined;
+      ofKeyspace(prefix, isExact) {
+        if (changed === 0 || (prefix.length > 0 && !mayUsePrefix(query, prefix))) return undefined;
         const problem = `At the restored moment, the job ${id} had changed only the rows before the key base64url:${next}.`;
         const operands = [`query=${query}`, `from=base64url:${next}`];
         return isExact
@@ -80,4 +82,13 @@ export function listUnfinishedJobs({ jobs }: SystemRows, nowMs: number): readonl
       },
     };
   });
+}
+
+function mayUsePrefix(query: string, prefix: Uint8Array): boolean {
+  try {
+    return hasPrefixAmong(prefix, listUsedKeys(query));
+  } catch {
+    // The release that has accepted the statement can have had other rules.
+    return true;
+  }
 }

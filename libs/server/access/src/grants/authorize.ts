@@ -87,12 +87,22 @@ export function grantedKeyspace(
   return authorize({ grants: others }, role, { name }, span) === 'allowed' ? name : id;
 }
 
-function matches({ role, keyspace: pattern, keyspaceId }: Grant, { name, id }: NamedKeyspace): boolean {
+/** Whether a grant applies to the keyspace that has, or had, its name and this id. */
+export function isForKeyspaceId({ keyspaceId, firstKeyspaceId }: Grant, id: number | undefined): boolean {
+  return (
+    keyspaceId === undefined ||
+    id === undefined ||
+    (id >= (firstKeyspaceId ?? keyspaceId) && id <= keyspaceId)
+  );
+}
+
+function matches(grant: Grant, { name, id }: NamedKeyspace): boolean {
+  const { role, keyspace: pattern } = grant;
   if (isInternalKeyspace(name)) return false;
   // A staging keyspace has the rows of another one, so a grant that happens to match its name must not apply.
   if (isStagingKeyspace(name)) return role === 'admin' && pattern === ANY_NAME;
   if (pattern.endsWith(ANY_NAME)) return name.startsWith(pattern.slice(0, -1));
-  return pattern === name && (keyspaceId === undefined || id === undefined || keyspaceId === id);
+  return pattern === name && isForKeyspaceId(grant, id);
 }
 
 /** Whether the keys of one grant, or of several joined ones, are sufficient. */

@@ -25,6 +25,7 @@ import {
   type Decision,
   grantedKeyspace,
   grantedSpans,
+  isForKeyspaceId,
   type NamedKeyspace,
   type Span,
   WHOLE_KEYSPACE,
@@ -119,11 +120,9 @@ export class Caller {
     return caller;
   }
 
-  /** The same caller for long work, which must not reach later keyspaces with these names. */
+  /** The same caller for long work, which reaches only the keyspaces that have these ids when it sends a request. */
   pinned(ids: ReadonlyMap<string, KeyspaceId>): Caller {
-    const grants = this.principal.grants.filter(
-      ({ keyspace, keyspaceId: id }) => id === undefined || id === (ids.get(keyspace) ?? id),
-    );
+    const grants = this.principal.grants.filter((grant) => isForKeyspaceId(grant, ids.get(grant.keyspace)));
     const caller = new Caller({ ...this.principal, grants });
     caller.#onAccess = this.#onAccess;
     caller.#pinnedIds = ids;

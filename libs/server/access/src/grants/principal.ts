@@ -23,6 +23,8 @@ export interface Grant {
   readonly keyspace: string;
   /** The keyspace that had the name when the grant was created; undefined: any keyspace with that name. */
   readonly keyspaceId?: KeyspaceId | undefined;
+  /** After restores have replaced that keyspace, `keyspaceId` is its present id, and this is the one that the grant had first. */
+  readonly firstKeyspaceId?: KeyspaceId | undefined;
   /** First key of the grant; empty = the whole keyspace. */
   readonly start: Uint8Array;
   /** Key after the last one; empty = to the end of the keyspace. */

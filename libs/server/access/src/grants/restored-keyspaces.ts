@@ -116,7 +116,8 @@ export class RestoredKeyspaces {
     const bound = grant.keyspaceId;
     const ids = bound === undefined ? undefined : this.#known.get(grant.keyspace)?.ids;
     if (bound === undefined || ids === undefined || bound >= ids.id) return grant;
-    return bound < (ids.origin ?? ids.id) ? undefined : { ...grant, keyspaceId: keyspaceId(ids.id) };
+    if (bound < (ids.origin ?? ids.id)) return undefined;
+    return { ...grant, keyspaceId: keyspaceId(ids.id), firstKeyspaceId: grant.firstKeyspaceId ?? bound };
   }
 
   /** Returns a promise when the caller must wait for the record. */

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
@@ -316,6 +316,21 @@ describe.each(WAYS)('over %s', (scheme) => {
       err: '0 rows changed\n',
     });
     expect(await done('import', file(`${keyspace}-rows.json`), '-k', keyspace)).toBe('2 rows written\n');
+    await done('keyspace', 'delete', keyspace, '--yes');
+  });
+
+  it('writes nothing of an export with --key that has an expiring row', async () => {
+    const keyspace = `expiring_${scheme.slice(0, 4)}`;
+    await done('keyspace', 'create', keyspace);
+    const json = ['-k', keyspace, '--content-type', 'application/json'];
+    await done('put', 'a', JSON.stringify({ text: 'x'.repeat(300_000) }), ...json);
+    await done('put', 'b', '{}', ...json, '--ttl', '1h');
+    const partial = file(`${keyspace}.ndjson`);
+    for (const target of ['-', partial]) {
+      const { out, err } = await holdfast('export', target, '-k', keyspace, '--key', 'id');
+      expect([out.length, err]).toEqual([0, expect.stringContaining('the row "b" expires')]);
+    }
+    expect(existsSync(partial)).toBe(false);
     await done('keyspace', 'delete', keyspace, '--yes');
   });
 

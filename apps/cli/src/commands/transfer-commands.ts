@@ -21,7 +21,7 @@ import { isRegularFile, STANDARD_STREAM } from '../rows/import-input.ts';
 import { findImportObstacle } from '../rows/keyspace-values.ts';
 import { formatHead, formatLine } from '../rows/row-format.ts';
 import { ClientStore } from '../store/client-store.ts';
-import { type ReadLevel, SCAN_LEVELS } from '../store/store.ts';
+import { type ReadLevel, type Row, SCAN_LEVELS } from '../store/store.ts';
 import { nonEmpty, UsageError } from '../usage-error.ts';
 import { addImportCommand } from './import-command.ts';
 
@@ -121,7 +121,11 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
   try {
     // An eventual export rescues all that the remaining nodes have. The revision that their ranges have in common can be older.
     const snapshot = consistency !== 'eventual';
-    for await (const row of store.scan(keyspace, { consistency, snapshot, ...bounds })) {
+    const scan = (): AsyncIterable<Row> => store.scan(keyspace, { consistency, snapshot, ...bounds });
+    // What has gone to standard output cannot be taken back when a later row is refused.
+    if (standard && key !== undefined)
+      for await (const row of scan()) if (row.lease === undefined) toDocument(row, key, format);
+    for await (const row of scan()) {
       if (row.lease !== undefined) {
         leased++;
         continue;
@@ -138,8 +142,8 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
     if (target !== undefined) fsyncSync(target);
     source?.remove();
   } catch (error) {
-    if (!standard && !exists && statSync(file, { throwIfNoEntry: false })?.size === 0) {
-      rmSync(file);
+    if (!standard && !exists && (!isResumable || statSync(file, { throwIfNoEntry: false })?.size === 0)) {
+      rmSync(file, { force: true });
       source?.remove();
     }
     throw error;

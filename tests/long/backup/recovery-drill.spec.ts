@@ -128,8 +128,8 @@ it('an application works unchanged after a weekend, a rollback, and restores int
     cluster = await LaunchedCluster.start(OPTIONS);
     application.deployment.url = cluster.gatewayUrl;
     const commands = await restore(`--backup ${backup} ${option}`);
-    // The key, the webhook, the credential and two schedules. The feed and the stream have missed nothing.
-    expect(commands).toHaveLength(option === '' ? 5 : 0);
+    // The key, the webhook, the credential, two schedules and the feed. The stream has missed nothing.
+    expect(commands).toHaveLength(option === '' ? 6 : 0);
     if (option === '') Object.assign(application.deployment, readSecrets(await run(commands.join('\n'))));
     expect(await run('holdfast schedule list -k shop; holdfast job schedule list')).not.toMatch(
       /stopped|root/,

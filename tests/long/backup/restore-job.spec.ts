@@ -145,3 +145,31 @@ it('a half-applied statement returns paused, and continues with its first NOW()'
   });
   expect(await listStates(after)).toEqual(halfApplied.filter(({ n }) => n === 1));
 });
+
+it('prints the schedules and feeds that a deleted keyspace has brought back without their owner', async () => {
+  await using cluster = await LaunchedCluster.start({ isSingle: true });
+  await using db = await cluster.connect('http://');
+  const holdfast = async (token, ...args) => {
+    const variables = { HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_ADMIN: cluster.adminUrl };
+    const { code, out, err } = await command(args, { ...variables, HOLDFAST_TOKEN: token });
+    expect(code, err).toBe(0);
+    return out;
+  };
+  await db.keyspaces.create('shop');
+  const { key } = await db.access.createKey({
+    tenant: 'acme',
+    grants: [{ keyspace: 'shop', role: 'admin' }],
+  });
+  await holdfast(key, 'feed', 'put', 'search', '--queue', 'changes', '-k', 'shop');
+  await holdfast(key, 'schedule', 'set', 'report', '--cron', '@yearly', '--queue', 'reports', '-k', 'shop');
+  await holdfast(cluster.rootKey, 'job', 'start', 'backup');
+  await db.keyspaces.delete('shop');
+
+  const out = await holdfast(cluster.rootKey, 'job', 'start', 'restore', 'keyspace=shop');
+  expect(out).toContain('# The schedule "report" of shop has stopped');
+  expect(out).toContain('# The feed "search" of shop is paused');
+  const { feeds, schedules } = db.keyspace('shop');
+  expect(await feeds.get('search')).toMatchObject({ state: 'paused' });
+  expect(await feeds.restart('search')).toMatchObject({ state: 'running' });
+  expect((await schedules.put('report', { cron: '@yearly', queue: 'reports' })).failure).toBeUndefined();
+});

@@ -1,5 +1,6 @@
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { RestoredBackup } from '@holdfast/backup';
 import type { Command } from 'commander';
 import { type AdminOptions, adminOptions, openAdmin } from '../admin-connection.ts';
 import { ClusterError } from '../cluster-error.ts';
@@ -44,7 +45,7 @@ export function addJobCommands(program: Command, output: Output): void {
   addJobScheduleCommands(jobs, output);
   const show = ({ json }: AdminOptions, job: Job): void => {
     if (json === true) output.json(job);
-    else output.line(formatTable([job]));
+    else output.line(formatTable([job]) + formatAttention(job));
   };
   const start = async (kind: string, parameters: object, options: StartOptions): Promise<void> => {
     await using admin = await openAdmin(options);
@@ -220,4 +221,15 @@ function formatProgress({ progress }: Job): string {
   if (progress === undefined) return '';
   const { done, total, unit } = progress;
   return total === undefined || total === 0 ? `${done} ${unit}` : `${Math.floor((done / total) * 100)}%`;
+}
+
+/** What a restore has left to its operator, as `holdfast backup restore` prints it. */
+function formatAttention({ result }: Job): string {
+  const { attention = [], attention_count: count = 0 } = (result ?? {}) as {
+    readonly attention?: RestoredBackup['attention'];
+    readonly attention_count?: number;
+  };
+  const items = attention.map(({ problem, command }) => `\n\n# ${problem}\n${command}`).join('');
+  const rest = count - attention.length;
+  return rest > 0 ? `${items}\n\n# ${rest} more are in the log of the admin app.` : items;
 }

@@ -3,10 +3,12 @@
 /** The system record of an API key is under this prefix, followed by its id. */
 export const API_KEY_PREFIX = 'api-key/';
 
-/** The members of that record that end the key, in milliseconds since 1970. */
+/** The members of that record that end the key or its rights. Times are milliseconds since 1970. */
 export interface ApiKeyValidity {
   readonly revokedAtMs?: number | undefined;
   readonly expiresAtMs?: number | undefined;
+  /** One with a `keyspaceId` ends when that keyspace is deleted. */
+  readonly grants?: readonly { readonly keyspace: string; readonly keyspaceId?: number | undefined }[];
 }
 
 /** Whether the id of a principal is that of an API key. No other kind of id is hexadecimal. */

@@ -10,6 +10,7 @@ import type { RequestOptions } from './coordination.ts';
 import type { FeedRecord } from './feeds/feed-recovery.ts';
 import { FEED_KIND, type FeedCheckpoint, putHold, type StoredFeed } from './feeds/feed.ts';
 import { MESSAGE_BYTES_MAX, MESSAGES_MAX } from './limits.ts';
+import { GRANT_ENDED, hasLostGrant } from './producers/owner-key.ts';
 import { countProducer, register } from './producers/producer-counts.ts';
 import { type ProducerKind, type ProducerRecord, toRecord, toRows } from './producers/producer-rows.ts';
 import { claimQueue } from './queues/feed-claim.ts';
@@ -23,6 +24,9 @@ import { Draft } from './rows/draft.ts';
 import type { Place } from './rows/keys.ts';
 import { readCheckpoint } from './schedules/schedule-record.ts';
 import { SCHEDULE_KIND } from './schedules/schedules.ts';
+
+/** Transactions that move one batch out of the inbox. If clients keep filling it, the rest is left to the receivers. */
+const DRAINS_MAX = 10;
 
 /** A companion in a backup, and where it goes. */
 export interface BackedUpCompanion {
@@ -60,8 +64,8 @@ export class CompanionRestore {
   }
 
   /**
-   * Whether the target lacks what the backup has. It does not if it is the source and has queues or producers, or if a restore has
-   * given it the same moment or a later one: they have moved on since.
+   * Whether the target lacks what the backup has. It does not if it is the source, or if a restore has given it the same moment or a
+   * later one: it has moved on since.
    *
    * @param isSameCluster whether a name of a companion means the same in the backup and here
    * @throws HoldfastError `HF_CONFLICT` if the restore of another moment was interrupted, or if messages would follow newer ones
@@ -72,6 +76,7 @@ export class CompanionRestore {
     options: RequestOptions,
   ): Promise<boolean> {
     const { source, target, revision } = backup;
+    if (isSameCluster && source === target) return false;
     const call = (): Call => new Call(this.#transport, options);
     if (!(await this.#keyspaces.isActive(target, call().remaining))) return true;
     const progress = await call().read<Progress>(toProgress(backup));
@@ -80,10 +85,6 @@ export class CompanionRestore {
       throw conflict(
         'the restore of another moment has added a part of its messages: complete that one first',
       );
-    }
-    if (isSameCluster && source === target) {
-      const limits = { before: 'r', rowsMax: 1, keysOnly: true };
-      return (await call().scan({ keyspace: target, key: 'p' }, limits)).rows.length === 0;
     }
     const after = progress?.value.revision ?? 0;
     if (revision <= after) return false;
@@ -103,7 +104,8 @@ export class CompanionRestore {
   }
 
   /**
-   * Adds the messages to the queues, and the producers whose names are free. It continues an interrupted call.
+   * Adds the messages to the queues, and the producers whose names are free. Those of an owner without its former rights are
+   * stopped. It continues an interrupted call.
    *
    * @throws HoldfastError `HF_QUOTA_EXCEEDED` for too many producers; `HF_CONFLICT` or `HF_FORBIDDEN` if a queue belongs to a feed only
    * in the backup or only in the target
@@ -132,7 +134,8 @@ export class CompanionRestore {
     for (let stage = first; stage < QUEUE_STAGES; stage++) {
       for await (const { keys, writer, rows } of batches(backup, after, stage, stage === first ? done : 0)) {
         await advance(writer.finish(), stage, rows);
-        while (writer.usesInbox && !(await drainInbox(keys, call())));
+        for (let left = writer.usesInbox ? DRAINS_MAX : 0; left > 0; left--)
+          if (await drainInbox(keys, call())) break;
       }
     }
     await this.#producers(backup, SCHEDULE_KIND, call);
@@ -168,7 +171,9 @@ export class CompanionRestore {
         : undefined;
     for (const call = newCall(); (await call.read(definition)) === undefined;) {
       await this.#keyspaces.openInternal(PRODUCERS_KEYSPACE, call.remaining);
-      const draft = register(new Draft().check(definition, false), id, row);
+      const stop = (await hasLostGrant(row, call)) ? GRANT_ENDED : undefined;
+      const paused = kind === FEED_KIND && stop !== undefined ? { ...row, pauseReason: stop } : row;
+      const draft = register(new Draft().check(definition, false), id, paused);
       await countProducer(draft, { kind, id, owner: row.owner }, undefined, call);
       if (kind === FEED_KIND) {
         const feed: StoredFeed = row.definition;
@@ -176,7 +181,7 @@ export class CompanionRestore {
         if (next === undefined) draft.put(progress, { checkpoint, failure: failure ?? 'restored' });
         else putHold(draft, id, next, feed).put(progress, { checkpoint: next });
       } else {
-        draft.put(progress, { checkpoint: readCheckpoint(record), failure });
+        draft.put(progress, { checkpoint: readCheckpoint(record), failure: failure ?? stop });
       }
       await call.commit(draft);
     }

@@ -106,3 +106,4 @@ export type { JobSchedules } from './schedules/job-schedules.ts';
 export { hasSeconds, readIntervalMs } from './schedules/cron.ts';
 export type { ScheduleDefinition, ScheduleInfo, SchedulePage } from './schedules/schedule-types.ts';
 export { scheduleNotFound } from './schedules/schedules.ts';
+export type { OrphanedProducer } from './producers/owned-producers.ts';

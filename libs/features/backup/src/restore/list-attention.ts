@@ -1,4 +1,5 @@
 import type { KeyspaceInfo } from '@holdfast/client';
+import type { OrphanedProducer } from '@holdfast/coordination';
 import { HoldfastError } from '@holdfast/wire';
 import { type KeyspaceRecord, companionName } from '@holdfast/catalog';
 import { failReplacedFeeds, listFeeds } from '../cluster/feed-continuation.ts';
@@ -7,7 +8,7 @@ import type { SystemRows } from '../format/system-rows.ts';
 import type { BackupWorld, TaskOptions } from '../task.ts';
 import type { Attention } from './attention.ts';
 import { listAffectedMigrations } from './affected-migrations.ts';
-import { listEndedStream, listFailedFeeds, listStoppedSchedules } from './stopped-producers.ts';
+import { listEndedStream, listStoppedFeeds, listStoppedSchedules } from './stopped-producers.ts';
 import { listLostSecrets } from './lost-secrets.ts';
 import { listUnfinishedJobs } from './unfinished-jobs.ts';
 
@@ -17,7 +18,9 @@ export async function finishCluster(
   system: SystemRows,
   options: TaskOptions & { readonly apiKeys?: boolean | undefined },
 ): Promise<readonly Attention[]> {
-  const { signal, onWarning, apiKeys = false } = options;
+  const { signal, onWarning } = options;
+  const orphans = retrying(world, signal, () => world.client.ownedProducers.stopOrphaned());
+  const ofSchedules = await checkSchedules(world, orphans, 'holdfast schedule list');
   const checkFeeds = async (): Promise<readonly Attention[]> => {
     const feeds = await listFeeds(world, {}, signal);
     if (feeds.some(({ failure }) => failure === undefined))
@@ -25,15 +28,13 @@ export async function finishCluster(
         'Feeds and streams that are not listed continue. Consumers outside the cluster may have seen later changes, which the restore has undone.',
       );
     return [
-      ...listFailedFeeds(feeds),
+      ...listStoppedFeeds(feeds, await orphans),
       ...system.keyspaces.flatMap((one) => listEndedStream(one, one.id, feeds)),
     ];
   };
   return [
     ...(await listLostSecrets(world, system, options).catch(unchecked('Secrets', 'holdfast secret rewrap'))),
-    ...(apiKeys
-      ? []
-      : await listStoppedSchedules(world.client).catch(unchecked('Schedules', 'holdfast schedule list'))),
+    ...ofSchedules,
     ...listUnfinishedJobs(system, world.clock.wallMs()).map(({ attention }) => attention),
     ...(await listAffectedMigrations(world, 'cluster', signal).catch(
       unchecked('Migrations', 'holdfast migrate --dry-run'),
@@ -53,12 +54,14 @@ export async function finishKeyspace(
   signal: TaskOptions['signal'],
 ): Promise<readonly Attention[]> {
   const { name } = before;
+  const orphans = retrying(world, signal, () => world.client.ownedProducers.stopOrphaned(name));
+  const ofSchedules = await checkSchedules(world, orphans, `holdfast schedule list --keyspace ${name}`);
   const checkFeeds = async (): Promise<readonly Attention[]> => {
     const now = await retrying(world, signal, (options) => world.client.keyspaces.describe(name, options));
     if (now === undefined) return [];
     await failReplacedFeeds(world, now, signal);
     const feeds = await listFeeds(world, { companion: companionName(now) }, signal);
-    return [...listFailedFeeds(feeds), ...listEndedStream(before, now.id, feeds)];
+    return [...listStoppedFeeds(feeds, await orphans), ...listEndedStream(before, now.id, feeds)];
   };
   const ofFeeds = await checkFeeds().catch(
     unchecked('Feeds and streams', `holdfast feed list --keyspace ${name}`),
@@ -67,7 +70,15 @@ export async function finishKeyspace(
     unchecked('Migrations', 'holdfast migrate --dry-run'),
   );
   // Migrations come first, so that a restarted feed sends rows in the format that its consumers expect.
-  return [...ofMigrations, ...ofFeeds];
+  return [...ofMigrations, ...ofSchedules, ...ofFeeds];
+}
+
+function checkSchedules(
+  { client }: BackupWorld,
+  orphans: Promise<readonly OrphanedProducer[]>,
+  command: string,
+): Promise<readonly Attention[]> {
+  return orphans.then((all) => listStoppedSchedules(client, all)).catch(unchecked('Schedules', command));
 }
 
 /** The restore has taken effect, so it must not fail because of its report. */

@@ -10,23 +10,27 @@ import { retrying } from '../cluster/retry.ts';
 import { readStoredValue } from '../format/stored-value.ts';
 import type { SystemRows } from '../format/system-rows.ts';
 import type { BackupWorld, TaskOptions } from '../task.ts';
-import { type BackedUpRows, selectedRows } from './backed-up-rows.ts';
+import { type BackedUpRows, selectedRows, startsWith } from './backed-up-rows.ts';
 
 /** The queues, schedules and feeds that a keyspace has in a backup. */
 export class RestoredCompanion {
   readonly #world: BackupWorld;
   readonly #selection: BackedUpRows;
+  /** Of the rows of the keyspace that are restored. */
+  readonly #prefix: Uint8Array;
   readonly #keyspaces: readonly KeyspaceRecord[];
   readonly #signal: TaskOptions['signal'];
 
   private constructor(
     world: BackupWorld,
-    selection: BackedUpRows,
+    owner: BackedUpRows,
+    companion: KeyspaceRecord,
     keyspaces: readonly KeyspaceRecord[],
     signal: TaskOptions['signal'],
   ) {
     this.#world = world;
-    this.#selection = selection;
+    this.#selection = { ...owner, keyspace: companion };
+    this.#prefix = owner.prefix;
     this.#keyspaces = keyspaces;
     this.#signal = signal;
   }
@@ -40,7 +44,7 @@ export class RestoredCompanion {
   ): Promise<RestoredCompanion | undefined> {
     const keyspace = keyspaces.find(({ name }) => name === companionName(owner.keyspace));
     if (keyspace === undefined) return undefined;
-    const companion = new RestoredCompanion(world, { ...owner, keyspace }, keyspaces, signal);
+    const companion = new RestoredCompanion(world, owner, keyspace, keyspaces, signal);
     for (const prefix of ['p', 'q']) for await (const _ of companion.#rows(prefix)) return companion;
     return undefined;
   }
@@ -57,7 +61,7 @@ export class RestoredCompanion {
     );
   }
 
-  /** Adds them to a keyspace that has all its rows. It can be repeated. Feeds continue only in a staging keyspace. */
+  /** Adds them to a keyspace that has the restored rows. It can be repeated. A feed continues only in a staging keyspace with all its rows. */
   async restoreInto(target: KeyspaceInfo): Promise<void> {
     const { keyspaceAdmin, companionRestore } = this.#world.client;
     await retrying(this.#world, this.#signal, async (options) => {
@@ -75,7 +79,7 @@ export class RestoredCompanion {
       revision,
       rows: (prefix) => this.#rows(prefix),
       continueFeed: async (feed) =>
-        target.staging === undefined
+        target.staging === undefined || !startsWith(utf8(feed.definition.prefix), this.#prefix)
           ? undefined
           : continueInCopy(this.#world, feed, state, target, this.#signal),
     };

@@ -1,6 +1,6 @@
-import type { FeedRecord, ScheduleInfo } from '@holdfast/coordination';
-import { JOBS_KEYSPACE, type KeyspaceRecord, isApiKeyId } from '@holdfast/catalog';
-import { asNewKey, type Attention, formatCommand } from './attention.ts';
+import type { FeedRecord, OrphanedProducer, ScheduleInfo } from '@holdfast/coordination';
+import { JOBS_KEYSPACE, type KeyspaceRecord } from '@holdfast/catalog';
+import { asNewKey, type Attention, formatCommand, toKeyVariable } from './attention.ts';
 import type { DirectClient } from '@holdfast/client/direct';
 
 /** The members that are read here of the definition of a DynamoDB table. */
@@ -14,14 +14,26 @@ interface StreamedTable {
   }[];
 }
 
-export function listFailedFeeds(feeds: readonly FeedRecord[]): readonly Attention[] {
-  return feeds
-    .filter(({ kind, failure }) => kind === 'feed' && failure !== undefined)
-    .map(({ keyspace, name, failure }) => ({
-      kind: 'feed',
-      problem: `The feed ${JSON.stringify(name)} of ${keyspace} has failed (${failure}). Clear any copy that its consumers maintain, and restart it.`,
-      command: formatCommand('holdfast feed restart', [name], { keyspace }),
-    }));
+/** Those that have failed, and those that wait for another owner. */
+export function listStoppedFeeds(
+  feeds: readonly FeedRecord[],
+  orphans: readonly OrphanedProducer[],
+): readonly Attention[] {
+  const byId = new Map(orphans.map((one) => [`${one.companion}/${one.kind}/${one.name}`, one]));
+  return feeds.flatMap(({ companion, kind, keyspace, name, failure }): readonly Attention[] => {
+    const orphan = byId.get(`${companion}/${kind}/${name}`);
+    if (kind !== 'feed' || (failure === undefined && orphan === undefined)) return [];
+    const subject = `The feed ${JSON.stringify(name)} of ${keyspace}`;
+    const problem =
+      failure === undefined
+        ? `${subject} is paused, because ${orphan?.reason}. Restart it`
+        : `${subject} has failed (${failure}). Clear any copy that its consumers maintain, and restart it`;
+    const command = formatCommand('holdfast feed restart', [name], { keyspace });
+    if (orphan === undefined) return [{ kind, problem: `${problem}.`, command }];
+    return [
+      { kind, problem: `${problem} ${withNewKey(orphan)}.`, command: `${asNewKey(orphan.owner)} ${command}` },
+    ];
+  });
 }
 
 /** @param before the table before the restore or in the backup @param id that of its keyspace now */
@@ -56,16 +68,18 @@ export function listEndedStream(
   ];
 }
 
-/** After a restore without API keys. The root key must not inherit their schedules, whose jobs would then have all rights. */
-export async function listStoppedSchedules(client: DirectClient): Promise<readonly Attention[]> {
-  const owned = (await client.ownedProducers.list()).filter(
-    ({ kind, owner }) => kind === 'schedule' && isApiKeyId(owner),
-  );
+/** The root key must not inherit these schedules, whose jobs would then have all rights. */
+export async function listStoppedSchedules(
+  client: DirectClient,
+  orphans: readonly OrphanedProducer[],
+): Promise<readonly Attention[]> {
+  const owned = orphans.filter(({ kind }) => kind === 'schedule');
   const ofJobs = owned.some(({ keyspace }) => keyspace === JOBS_KEYSPACE)
     ? await client.jobSchedules.list()
     : [];
   const items: Attention[] = [];
-  for (const { keyspace, name, owner } of owned) {
+  for (const orphan of owned) {
+    const { keyspace, name, owner, reason } = orphan;
     const isJob = keyspace === JOBS_KEYSPACE;
     const schedule = isJob
       ? ofJobs.find((one) => one.name === name)
@@ -73,11 +87,15 @@ export async function listStoppedSchedules(client: DirectClient): Promise<readon
     if (schedule === undefined) continue;
     items.push({
       kind: 'schedule',
-      problem: `The schedule ${JSON.stringify(name)} of ${isJob ? 'jobs' : keyspace} has stopped, because its API key ${owner} is not restored. Set it again with the key that replaces it.`,
+      problem: `The schedule ${JSON.stringify(name)} of ${isJob ? 'jobs' : keyspace} has stopped, because ${reason}. Set it again ${withNewKey(orphan)}.`,
       command: `${asNewKey(owner)} ${isJob ? formatJobSchedule(schedule) : formatSchedule(keyspace, schedule)}`,
     });
   }
   return items;
+}
+
+function withNewKey({ owner }: OrphanedProducer): string {
+  return `with the API key that replaces ${JSON.stringify(owner)}, in ${toKeyVariable(owner)}`;
 }
 
 function formatSchedule(keyspace: string, schedule: ScheduleInfo): string {

@@ -1,7 +1,9 @@
 import { createBackup, DirectoryStore, restoreBackup } from '@holdfast/backup';
 import { HoldfastError } from '@holdfast/client';
+import { utf8 } from '@holdfast/io';
 import { SimDisk } from '@holdfast/sim';
 import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
+import { OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 
 const WAIT_MS_MAX = 600_000;
@@ -113,6 +115,55 @@ describe('a deleted keyspace', () => {
     });
   });
 
+  it('returns with them if only a prefix is restored, and a feed of other rows fails', async () => {
+    const world = new World();
+    await world.run(async () => {
+      const filled = await backUpAndDelete(world);
+      const { attention } = await restoreBackup(world.backups, { part: { ...part, prefix: 'orders/' } });
+      expect(attention).toMatchObject([{ command: 'holdfast feed restart search --keyspace shop' }]);
+      await expectReturned(world, 'shop', filled);
+    });
+  });
+
+  it('stops the schedules and pauses the feeds of owners whose grants have ended with it', async () => {
+    const world = new World();
+    await world.run(async () => {
+      const { client } = world;
+      const { id } = await client.keyspaces.create('shop');
+      const grants = {
+        aa: [{ role: 'admin', keyspace: 'shop', keyspaceId: id }],
+        bb: [{ role: 'admin', keyspace: 'sh*' }],
+      };
+      for (const name of ['aa', 'bb', 'jwt:cc']) {
+        const owner = { id: name, tenant: 'acme' };
+        const named = { keyspace: 'shop', name };
+        await client.coordination.putFeed({ ...named, queue: `events-${name}` }, { owner });
+        if (grants[name] === undefined) continue;
+        const value = utf8(JSON.stringify({ ...owner, grants: grants[name] }));
+        await client.execute({ kind: OpKind.put, keyspace: 0, key: utf8(`api-key/${name}`), value });
+        await client.coordination.putSchedule(
+          { ...named, cron: '@yearly', queue: 'q', body: '1' },
+          { owner },
+        );
+      }
+      await createBackup(world.backups);
+      await client.keyspaces.delete('shop');
+      const { attention } = await restoreBackup(world.backups, { part });
+      expect(attention.map(({ command }) => command)).toEqual([
+        expect.stringContaining('KEY_aa=$(holdfast api-key create'),
+        expect.stringContaining('HOLDFAST_TOKEN="${KEY_aa:?}" holdfast schedule set aa'),
+        'HOLDFAST_TOKEN="${KEY_aa:?}" holdfast feed restart aa --keyspace shop',
+        'HOLDFAST_TOKEN="${KEY_jwt_cc:?}" holdfast feed restart jwt:cc --keyspace shop',
+      ]);
+      const shop = client.keyspace('shop');
+      await shop.set('a', 1);
+      expect(await world.drain('shop', 'events-bb')).toHaveLength(1);
+      expect(await world.drain('shop', 'events-aa')).toEqual([]);
+      expect((await shop.schedules.get('aa')).failure).toContain('has ended with the keyspace');
+      expect((await shop.schedules.get('bb')).failure).toBeUndefined();
+    });
+  });
+
   it('leaves them out of a copy', async () => {
     const world = new World();
     await world.run(async () => {
@@ -179,5 +230,20 @@ it('the default keyspace of another cluster gets the messages beside its own', a
     await restoreBackup(target.backups, { backup, part: { keyspace: 'default' } });
     await expectReturned(target, 'default', filled);
     expect(await target.drain('default', 'own')).toHaveLength(1);
+  });
+});
+
+it('a keyspace that is rolled back does not get the queues and schedules that were deleted', async () => {
+  const world = new World();
+  await world.run(async () => {
+    const shop = world.client.keyspace('default');
+    await shop.schedules.put('report', { cron: '@yearly', queue: 'reports', body: 1 });
+    await shop.queue('mail').enqueue(1);
+    await createBackup(world.backups);
+    await shop.schedules.delete('report');
+    await shop.queue('mail').delete();
+    await restoreBackup(world.backups, { part: { keyspace: 'default' }, rollback: true });
+    expect(await shop.schedules.get('report')).toBeUndefined();
+    expect(await world.drain('default', 'mail')).toEqual([]);
   });
 });

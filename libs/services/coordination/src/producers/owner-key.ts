@@ -28,11 +28,32 @@ export async function findKeyEnd(
   call: Call,
 ): Promise<{ readonly atMs: number; readonly reason: string }> {
   if (owner === undefined || !isApiKeyId(owner.id)) return { atMs: Number.POSITIVE_INFINITY, reason: '' };
-  const place = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: API_KEY_PREFIX + owner.id };
-  const key = (await call.read<ApiKeyValidity, KeyspaceId>(place))?.value;
+  const key = await readKey(owner, call);
   if (key === undefined) return { atMs: 0, reason: 'its API key does not exist' };
   if (key.revokedAtMs !== undefined) return { atMs: 0, reason: 'its API key was revoked' };
   return { atMs: key.expiresAtMs ?? Number.POSITIVE_INFINITY, reason: 'its API key has expired' };
+}
+
+/** Why a producer is stopped that has returned with a deleted keyspace. */
+export const GRANT_ENDED = 'the grant of its owner has ended with the keyspace';
+
+/**
+ * Whether the owner of a producer had rights that the next keyspace of this name does not give it. The cluster has no record of the
+ * grants of other credentials than API keys.
+ */
+export async function hasLostGrant(
+  { owner, keyspace }: DefinitionRow<unknown>,
+  call: Call,
+): Promise<boolean> {
+  if (owner === undefined || owner.isAdministrator === true) return false;
+  if (!isApiKeyId(owner.id)) return true;
+  const { grants = [] } = (await readKey(owner, call)) ?? {};
+  return grants.some((grant) => grant.keyspace === keyspace && grant.keyspaceId !== undefined);
+}
+
+async function readKey({ id }: Owner, call: Call): Promise<ApiKeyValidity | undefined> {
+  const place = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: API_KEY_PREFIX + id };
+  return (await call.read<ApiKeyValidity, KeyspaceId>(place))?.value;
 }
 
 /** Pauses a producer at whichever checkpoint it has. It changes only the definition, so a busy run cannot make it fail. */

@@ -6,15 +6,13 @@
 import { decodeKeyspaceRecord, governanceKey, KEYSPACE_RECORDS, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { type KeyspaceInfo, readInterval } from '@holdfast/client';
 import { base64Url, keyspaceId, pureKernels, toHex, utf8 } from '@holdfast/io';
-import { HoldfastError, wallMsOfRevision } from '@holdfast/wire';
+import { HoldfastError } from '@holdfast/wire';
 import { Checkpoint, type Effects, isUnchangedSince, putJson } from './checkpoint.ts';
 import type { MigrationRecord } from './history.ts';
 import type { MigrationClient } from './migration-client.ts';
 import type { Migration } from './migration-files.ts';
 
 const SYSTEM_KEYSPACE = keyspaceId(SYSTEM_KEYSPACE_ID);
-/** For so long after a history was first confirmed, a process of 0.1.0 can still advance it, in milliseconds. */
-const UPGRADE_MS = 7 * 24 * 60 * 60 * 1000;
 
 /** Intervals of keys in hexadecimal, which keeps their order, by keyspace. Of a keyspace that is not listed, all keys. */
 type Scope = Readonly<Record<string, readonly (readonly [start: string, end: string])[] | undefined>>;
@@ -31,8 +29,6 @@ interface Claim {
   /** The number and the digest of the recorded statements on the keyspace. No digest: another history has taken over. */
   readonly statements: number;
   readonly digest?: string | undefined;
-  /** When the history was first confirmed, in milliseconds since 1970. */
-  readonly since_ms?: number | undefined;
 }
 
 /** The records of a history, and the keyspaces, at one moment. */
@@ -40,15 +36,13 @@ export interface Snapshot {
   /** The keyspace of the records. */
   readonly keyspace: string;
   readonly records: readonly MigrationRecord[];
-  /** The revisions of the records, by their numbers. */
-  readonly revisions: ReadonlyMap<number, number>;
   /** The keyspaces that exist, as far as the caller can see them. */
   readonly keyspaces: readonly KeyspaceInfo[];
 }
 
 /**
  * - `unclaimed`: no history has changed these keys, as far as the claims show.
- * - `unconfirmed`: the records are as a process of 0.1.0, which writes no claims, could have left them.
+ * - `unconfirmed`: the history has no claim on the keyspace yet, as when only 0.1.0 has migrated it.
  */
 type Verdict = 'confirmed' | 'unclaimed' | 'unconfirmed' | 'in_doubt';
 
@@ -82,7 +76,7 @@ export class Governance {
   }
 
   judge(snapshot: Snapshot): Verdict {
-    const { own, lastKind, latest } = this.#describe(snapshot);
+    const { own, lastKind } = this.#describe(snapshot);
     // A doubt is reported only to those who can see the keyspace.
     if (own.scope[this.name]?.length === 0) return 'confirmed';
     const ownClaims = this.#claims.filter(({ history }) => history === own.history);
@@ -99,13 +93,7 @@ export class Governance {
       );
       return isChanged ? 'in_doubt' : 'unclaimed';
     }
-    const isOvertaken = (claim: Claim): boolean =>
-      claim.digest !== undefined &&
-      claim.digest !== own.digest &&
-      claim.statements <= own.statements &&
-      isCovering(claim) &&
-      wallMsOfRevision(latest) < (claim.since_ms ?? 0) + UPGRADE_MS;
-    return ownClaims.every(isOvertaken) ? 'unconfirmed' : 'in_doubt';
+    return ownClaims.length === 0 ? 'unconfirmed' : 'in_doubt';
   }
 
   /**
@@ -114,7 +102,7 @@ export class Governance {
    * @param isMarked an operator has decided about the records
    * @throws HoldfastError `HF_FORBIDDEN` unless the caller may write some of them
    */
-  confirm(snapshot: Snapshot, nowMs: number, isMarked = false): Effects {
+  confirm(snapshot: Snapshot, isMarked = false): Effects {
     if (this.#client.findGrantedKeys?.('write', this.name)?.length === 0)
       throw new HoldfastError('HF_FORBIDDEN', { detail: `the token has no grant to write ${this.name}` });
     const { own } = this.#describe(snapshot);
@@ -129,19 +117,16 @@ export class Governance {
       .map((claim) =>
         takesOver && overlaps(claim.scope, own.scope) ? { ...claim, digest: undefined } : claim,
       );
-    const sinceMs = this.#claims.find(isOwn)?.since_ms ?? nowMs;
     const place = { keyspace: SYSTEM_KEYSPACE, key: utf8(governanceKey(this.name)) };
     return {
       checks: [{ ...place, ...isUnchangedSince(this.#revision) }],
-      writes: [{ ...place, ...putJson({ claims: [...kept, { ...own, since_ms: sinceMs }] }, 'never') }],
+      writes: [{ ...place, ...putJson({ claims: [...kept, own] }, 'never') }],
     };
   }
 
-  #describe({ keyspace: history, records, revisions, keyspaces }: Snapshot): {
+  #describe({ keyspace: history, records, keyspaces }: Snapshot): {
     readonly own: Claim;
     readonly lastKind: string | undefined;
-    /** The revision of the latest record. */
-    readonly latest: number;
   } {
     const statements = listStatements(records, this.name);
     const info = keyspaces.find(({ name, state }) => name === this.name && state === 'active');
@@ -167,7 +152,6 @@ export class Governance {
         digest,
       },
       lastKind: statements.at(-1)?.statement.kind,
-      latest: Math.max(0, ...revisions.values()),
     };
   }
 }

@@ -17,16 +17,14 @@ export class GovernedRecord extends Checkpoint<MigrationRecord> {
   readonly #client: MigrationClient;
   readonly #state: RunState;
   readonly #version: number;
-  readonly #wallMs: () => number;
   /** What this run has sent since it last knew the row, and the row at that time. As JSON texts. */
   #expected: Set<string | undefined>;
 
-  constructor(client: MigrationClient, state: RunState, version: number, wallMs: () => number) {
+  constructor(client: MigrationClient, state: RunState, version: number) {
     super(client, state.keyspace, RECORD_PREFIX + version);
     this.#client = client;
     this.#state = state;
     this.#version = version;
-    this.#wallMs = wallMs;
     this.#expected = new Set([JSON.stringify(state.records.find((one) => one.version === version))]);
   }
 
@@ -53,7 +51,7 @@ export class GovernedRecord extends Checkpoint<MigrationRecord> {
         if (this.revision === revision) throw overtakenError();
         return false;
       }
-      parts.push(governance.confirm(after, this.#wallMs()));
+      parts.push(governance.confirm(after));
     }
     this.#expected.add(JSON.stringify(next));
     const isWritten = await super.write(next, joinEffects(parts));

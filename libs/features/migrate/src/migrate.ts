@@ -62,15 +62,15 @@ export async function migrate(
     await new MigrationRun(client, migrations, history, lock, options).apply(due);
     return follower.applied + due.length;
   }
-  await confirmOldRecords(client, history, wallMs());
+  await confirmOldRecords(client, history);
   return follower.applied;
 }
 
 /** Records of 0.1.0 are confirmed even if nothing is due, so that their loss is noticed from then on. A reader leaves them as they are. */
-async function confirmOldRecords(client: MigrationClient, history: History, nowMs: number): Promise<void> {
+async function confirmOldRecords(client: MigrationClient, history: History): Promise<void> {
   for (const governance of history.governed) {
     if (!governance.isWhollyWritable || governance.judge(history) !== 'unconfirmed') continue;
-    const { checks, writes } = governance.confirm(history, nowMs);
+    const { checks, writes } = governance.confirm(history);
     const [{ keyspace = '', key }] = writes;
     const transaction = { checks, success: writes, failure: [] };
     await client.execute({ kind: OpKind.transaction, keyspace, key, transaction });

@@ -61,7 +61,7 @@ export class MigrationRun {
 
   async #applyOne(migration: Migration): Promise<void> {
     const { version, file, steps } = migration;
-    const checkpoint = new GovernedRecord(this.#client, this.#state, version, this.#options.wallMs);
+    const checkpoint = new GovernedRecord(this.#client, this.#state, version);
     const stored = await checkpoint.read();
     const record = { version, statements: [], started_at: this.#now(), ...stored, file };
     const current: Current = { migration, checkpoint, record };

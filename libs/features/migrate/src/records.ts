@@ -20,6 +20,8 @@ type Rows = readonly (readonly [MigrationRecord, revision: number])[];
 
 /** The records of one application's migrations, compared with the keyspaces of the cluster. */
 export interface History extends Snapshot {
+  /** The revisions of the records, by their numbers. */
+  readonly revisions: ReadonlyMap<number, number>;
   readonly known: KnownKeyspaces;
   /** The row from which `known` was read. */
   readonly knownRow: Checkpoint<KnownKeyspaces>;

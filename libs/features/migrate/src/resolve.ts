@@ -41,7 +41,7 @@ export async function resolveMigrations(
     const marked = new Set([...history.restored, ...listChangedTargets(history.records, records)]);
     const claims = history.governed
       .filter(({ name }) => marked.has(name))
-      .map((governance) => governance.confirm({ ...history, records }, options.wallMs(), true));
+      .map((governance) => governance.confirm({ ...history, records }, true));
     return joinEffects([toEffects(written, history), ...claims]);
   };
   const unlocked = await readHistory(client, keyspace, migrations);

@@ -38,7 +38,6 @@ const OPTIONS: Readonly<Record<Project, object>> = {
   integration: fewCollections,
   'long-unit': { ...slow, ...fewCollections },
   'long-integration': slow,
-  'next-version': { ...slow, execArgv: ['--import', './tests/framework/load-next-version.ts'] },
   e2e: { ...oneByOne, ...slow },
   browser: slow,
   deployment: { ...oneByOne, ...slow },

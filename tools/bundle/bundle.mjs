@@ -3,8 +3,6 @@
  * `holdfast`, unless these are newer than their sources. A process with a bundle loads a few modules instead of 1,900, and
  * needs half of the memory. Types are not checked. Plain JavaScript, since it also runs where only the dependencies of the
  * servers are installed.
- *
- * With `--next-version`: those of a planted next release (`next-version.ts`), in `.holdfast/servers-next`.
  */
 import { execFileSync } from 'node:child_process';
 import {
@@ -24,8 +22,7 @@ import { rolldown } from 'rolldown';
 import { SERVER_OUTPUT } from '../../packages/server-output.ts';
 
 const root = join(import.meta.dirname, '..', '..');
-const next = process.argv.includes('--next-version') && (await import('./next-version.ts'));
-const servers = join(root, '.holdfast', next ? 'servers-next' : 'servers');
+const servers = join(root, '.holdfast', 'servers');
 const directory = join(servers, 'dist');
 /** Has the time at which the latest complete build began. */
 const stamp = join(directory, 'complete');
@@ -74,10 +71,6 @@ async function bundle(input) {
     // The apps have decorators.
     tsconfig: join(root, 'tsconfig.nest.json'),
     external: EXTERNAL,
-    plugins: next && {
-      name: 'next-version',
-      load: (id) => next.plantNextVersion(id, () => readFileSync(id, 'utf8')),
-    },
     resolve: { conditionNames: ['holdfast-source', 'node', 'import', 'default'] },
     treeshake: { moduleSideEffects: (id) => !DEFINITIONS.test(id) },
     // Frameworks import optional packages, and find out at run time that these are missing.

@@ -45,14 +45,6 @@ export function prepareBuild(commit: string): Build {
   return { tree, servers };
 }
 
-/** The servers of this checkout as a next release: see `tools/bundle/next-version.ts`. */
-export function buildNextVersion(): string {
-  execFileSync(process.execPath, [join(ROOT, 'tools', 'bundle', 'bundle.mjs'), '--next-version'], {
-    stdio: 'inherit',
-  });
-  return join(ROOT, '.holdfast', 'servers-next');
-}
-
 function resolveCommit(commit: string): string {
   return git('rev-parse', '--verify', '--end-of-options', `${commit}^{commit}`);
 }

@@ -66,7 +66,6 @@ const CI: readonly Stage[] = [
 
   // First, because its tests have timeouts, and the first stages of the other lane leave a core free.
   vitest('long-unit', COMPUTE, CORES),
-  vitest('next-version', COMPUTE, 1),
 
   // The numbers of seeds follow the planted bugs that each world finds in a second: ADR 0139.
   simulate('large', { seeds: 1, twice: 0 }),

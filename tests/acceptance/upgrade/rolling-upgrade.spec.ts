@@ -7,11 +7,11 @@ import { connect } from '@holdfast/client/node';
 import { type Child, freePorts, httpUrl, until } from '@holdfast/launcher';
 import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
-import { PLANTED_DELTA } from '../../../tools/bundle/next-version.ts';
-import { prepareBuild, buildNextVersion } from '../../../tools/release/prepare-build.ts';
+import { prepareBuild } from '../../../tools/release/prepare-build.ts';
 import { LATEST_RELEASE } from '../../../tools/release/releases.ts';
 import { command } from '../../framework/command.ts';
-import { WAIT_MS_MAX, START_MS, LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { BUNDLES, WAIT_MS_MAX, START_MS, LaunchedCluster } from '../../framework/launched-cluster.ts';
+import { incrementDecimal, readDecimal } from '../../framework/decimal-increment.ts';
 import { Http } from '../../framework/http.ts';
 import { Load } from '../../framework/load.ts';
 import { VariousWrites } from './various-writes.ts';
@@ -24,10 +24,9 @@ const WITH_WAY_BACK = { HOLDFAST_FINALIZE: 'manual' };
 const LOG_CHARACTERS_SHOWN = 30_000;
 const NODES = ['node-1', 'node-2', 'node-3'];
 
-// The checkout runs with a planted next version, so that there is something to finalize.
 describe(`rolling upgrade from ${LATEST_RELEASE.version} to the checkout`, () => {
   let earlier: string;
-  let next: string;
+  const next = BUNDLES;
   let cluster: LaunchedCluster;
   let spare: Child;
   let sparePort: number;
@@ -38,7 +37,6 @@ describe(`rolling upgrade from ${LATEST_RELEASE.version} to the checkout`, () =>
 
   beforeAll(async () => {
     earlier = prepareBuild(LATEST_RELEASE.commit).servers;
-    next = buildNextVersion();
     cluster = await LaunchedCluster.start({ build: earlier });
     [sparePort] = await freePorts(1);
     ({ child: spare } = await cluster.addGateway({}, sparePort, earlier));
@@ -75,14 +73,12 @@ describe(`rolling upgrade from ${LATEST_RELEASE.version} to the checkout`, () =>
     expect(failures).toEqual({ http: [], client: [] });
   };
 
-  let counter = 0;
+  const sums: string[] = [];
   /** Whether an increment has the meaning of the next version. Earlier ones must keep theirs when a log is replayed. */
   const isNextInEffect = async (): Promise<boolean> => {
-    const { value } = await db.keyspace<number>('default').increment('planted', PLANTED_DELTA);
-    const added = value - counter;
-    counter = value;
-    expect(added).toBeOneOf([PLANTED_DELTA, PLANTED_DELTA + 1]);
-    return added > PLANTED_DELTA;
+    expect(await Promise.all(sums.map((_, i) => readDecimal(db, `decimal/${i}`)))).toEqual(sums);
+    sums.push(await incrementDecimal(db, `decimal/${sums.length}`));
+    return sums.at(-1) === 'exact';
   };
 
   /** Clients use the other gateway while one is replaced. */
@@ -144,7 +140,7 @@ describe(`rolling upgrade from ${LATEST_RELEASE.version} to the checkout`, () =>
       await replaceNodes(next);
       await replaceGateways(next);
       await replaceAdmin(next);
-      expect((await db.cluster.status()).formats).toBeLessThanOrEqual(PROTOCOL_VERSION_MAX);
+      expect((await db.cluster.status()).formats).toBe(LATEST_RELEASE.format);
       const environment = { HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_TOKEN: cluster.rootKey };
       const members = promisify(execFile)(
         process.execPath,
@@ -153,10 +149,10 @@ describe(`rolling upgrade from ${LATEST_RELEASE.version} to the checkout`, () =>
       );
       expect((await members).stderr).toContain('not finalized');
       expect(await command(['cluster', 'finalize'], environment)).toMatchObject({ code: 0, err: '' });
-      expect((await db.cluster.status()).formats).toBe(PROTOCOL_VERSION_MAX + 1);
+      expect((await db.cluster.status()).formats).toBe(PROTOCOL_VERSION_MAX);
       await until('the first node has applied commands of the new format', WAIT_MS_MAX, () => {
         const identity = readFileSync(join(cluster.directory, 'node-1', 'identity.json'), 'utf8');
-        return identity.includes(`"formatVersion": ${PROTOCOL_VERSION_MAX + 1}`);
+        return identity.includes(`"formatVersion": ${PROTOCOL_VERSION_MAX}`);
       });
       await expect.poll(isNextInEffect).toBe(true);
       await goOn();

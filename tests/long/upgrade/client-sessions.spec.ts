@@ -13,7 +13,7 @@ const KEYS = ['m1', 'm2', 'm3', 'm4'];
 const WRITERS = 12;
 const CHANGES = 30;
 
-// The cluster begins with the oldest version, and is upgraded to the planted next one after a third of the changes.
+// The cluster begins with the oldest version, and is upgraded to the newest one after a third of the changes.
 it.each(SEEDS)(
   'increments count once across lost responses, splits, merges and an upgrade (seed %i)',
   async (seed) => {

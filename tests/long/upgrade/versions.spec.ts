@@ -17,13 +17,12 @@ import { Machine } from '../../../libs/testing/sim/src/world/machine.ts';
 import { Scheduler } from '../../../libs/testing/sim/src/world/scheduler.ts';
 import { SimNetwork } from '../../../libs/testing/sim/src/world/sim-network.ts';
 import { helloWithZone, requestWithPriority } from '../../../libs/base/wire/testdata/version-two.ts';
-import { PLANTED_DELTA } from '../../../tools/bundle/next-version.ts';
 import { CLUSTER_ID, StoreNodes } from '../../framework/store-nodes.ts';
 import { clientHello } from '../../../libs/testing/sim/testing/raw-client.ts';
+import { incrementDecimal } from '../../framework/decimal-increment.ts';
 import { RawPeer } from '../../framework/raw-peer.ts';
 import { connect } from '../../framework/patient-client.ts';
 
-/** The tests in this folder run with a planted next version: see `load-next-version.ts`. */
 const NEXT = PROTOCOL_VERSION_MAX;
 const OLD = NEXT - 1;
 
@@ -204,12 +203,10 @@ describe('the next version among the old one, in the simulator', () => {
     };
     expect(await formats()).toEqual([OLD, OLD, OLD]);
     expect(await settled(client.cluster.status())).toMatchObject({ value: { formats: OLD } });
-    const increment = (key: string): Promise<unknown> =>
-      settled(client.keyspace<number>('default').increment(key, PLANTED_DELTA));
-    expect(await increment('a1')).toMatchObject({ value: { value: PLANTED_DELTA } });
+    expect(await settled(incrementDecimal(client, 'a1'))).toMatchObject({ value: 'rounded' });
     expect(await settled(client.cluster.change({ finalize: true }))).toMatchObject({ status: 'fulfilled' });
     expect(await formats()).toEqual([NEXT, NEXT, NEXT]);
-    expect(await increment('a2')).toMatchObject({ value: { value: PLANTED_DELTA + 1 } });
+    expect(await settled(incrementDecimal(client, 'a2'))).toMatchObject({ value: 'exact' });
     expect(await settled(client.cluster.status())).toMatchObject({
       value: { formats: NEXT },
     });

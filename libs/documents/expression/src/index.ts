@@ -26,6 +26,7 @@ export { Compiler, type Evaluate, type Test, type Write } from './evaluate/compi
 export { compareOrders, ORDER_BYTES_MAX, RowOrder } from './evaluate/row-order.ts';
 export { FieldList, type Row, RowView } from './evaluate/row-view.ts';
 export { PATCH_OPERATIONS } from './patch/json-patch-parser.ts';
+export type { FindPrecision } from './patch/json-patch.ts';
 export { PatchError } from './patch/patch-error.ts';
 export { applyPatch, checkPatch, createDocumentBudget, DOCUMENT_STEPS_MAX } from './patch/patch.ts';
 export { FieldError } from './patch/set-field.ts';
@@ -70,6 +71,7 @@ export {
   ORDER,
   REPLICATED_INSTRUCTIONS,
 } from './program/instructions.ts';
+export { findPrecision, TYPED_VERSION, withDecimalMark } from './program/meaning.ts';
 export { findExpression, listConjuncts, listOperands, mapOperands } from './program/operands.ts';
 export {
   fitsPlaceholder,

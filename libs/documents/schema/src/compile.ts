@@ -260,6 +260,7 @@ class Compiler {
       case 'pattern':
       case 'format': {
         const source = keyword === 'format' ? FORMATS.get(this.#readText(site)) : this.#readText(site);
+        if (keyword === 'format') node.format = this.#readText(site);
         const rule = requiring(keyword === 'format' ? 'have the format' : 'match');
         if (source !== undefined)
           node.patterns = [...node.patterns, { ...rule, pattern: this.#compilePattern(site, source) }];

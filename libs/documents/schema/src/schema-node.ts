@@ -120,6 +120,8 @@ export class SchemaNode {
   length: Size | undefined;
   /** `pattern`, and a `format` that is checked. */
   patterns: readonly (Rule & { readonly pattern: Pattern })[] = [];
+  /** Also one that is not checked. */
+  format: string | undefined;
   object: ObjectRules | undefined;
   array: ArrayRules | undefined;
   applicators: Applicators | undefined;

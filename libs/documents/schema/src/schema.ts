@@ -1,5 +1,6 @@
 import { equalBytes, LruMap, utf8 } from '@holdfast/io';
 import { findJsonProblem, isPlainJson, skipSpace } from '@holdfast/json';
+import { declaresDecimal, type PointerToken } from './decimal-fields.ts';
 import { compileDefinition, type SchemaDefinition } from './definition.ts';
 import { findName, findPointer, findRepeatedName, toSegment } from './json-text.ts';
 import { findRowKey, type KeySchema } from './key-rule.ts';
@@ -102,6 +103,13 @@ export class Schema {
   /** Whether it names this member of the document. */
   declares(member: string): boolean {
     return declaresMember(this.#root, utf8(member));
+  }
+
+  /** Whether an increment of the value at a pointer is exact, and the steps of finding that out. */
+  findDecimal(pointer: readonly PointerToken[]): { readonly isDecimal: boolean; readonly steps: number } {
+    const meter = new Meter();
+    const isDecimal = declaresDecimal(this.#root, pointer, meter);
+    return { isDecimal, steps: Math.min(meter.steps, VALIDATION_STEPS_MAX) };
   }
 
   #validateKey(json: Uint8Array, rowKey: Uint8Array | undefined, meter: Meter): Violation | undefined {

@@ -221,6 +221,7 @@ class RestoreRun {
     const returns = to === keyspace && (target?.replication ?? 'raft') === 'raft';
     const found = returns ? await RestoredCompanion.find(world, selection, system, signal) : undefined;
     const companion = target === undefined || (await found?.isMissingIn(target)) ? found : undefined;
+    await companion?.checkFormat();
     const revision =
       target === undefined
         ? await this.#staged(selection, to, undefined, mode, system, companion)

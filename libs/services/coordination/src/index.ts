@@ -53,6 +53,7 @@ export {
   type FeedRequest,
   type FeedRestart,
 } from './feeds/feed-types.ts';
+export { isDeduplicationRow, RESTORED_DEDUPLICATION_FORMAT } from './queues/restored-rows.ts';
 export type { BackedUpCompanion, CompanionRestore } from './companion-restore.ts';
 export type { FeedRecord, FeedRecovery } from './feeds/feed-recovery.ts';
 export {

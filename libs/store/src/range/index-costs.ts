@@ -188,6 +188,7 @@ export class IndexCosts {
           VALUE_BYTES_MAX,
           budget,
           this.#pacing,
+          () => 'operands',
         );
         // The document can change until the patch is applied.
         value = 'verdict' in patched ? before : patched;

@@ -19,6 +19,7 @@ export const CONDITION_PROGRAM: ReplicatedProgram<Expression> = new ReplicatedPr
  *
  * @param program of {@link CONDITION_PROGRAM}
  * @param nowMs the time of `NOW()`, in milliseconds since 1970
+ * @param version of the commands, which selects the meaning
  * @throws ProgramError, CostError
  */
 export function matchesCondition(
@@ -26,11 +27,12 @@ export function matchesCondition(
   row: Row | undefined,
   nowMs: number,
   budget: WorkBudget,
+  version: number,
 ): boolean {
   const { body, steps } = CONDITION_PROGRAM.decode(program);
   budget.charge(steps);
   if (row === undefined) return false;
-  const fields = new FieldList();
+  const fields = new FieldList(version);
   const test = new Compiler(fields).test(body);
   const view = new RowView(fields);
   view.nowMs = nowMs;

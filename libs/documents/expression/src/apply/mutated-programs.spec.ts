@@ -10,6 +10,7 @@ import { PatchError } from '../patch/patch-error.ts';
 import { createDocumentBudget } from '../patch/patch.ts';
 import { COLUMNS, KEY_BYTES, LEASE_ID } from '../program/expression.ts';
 import { REPLICATED_INSTRUCTIONS } from '../program/instructions.ts';
+import { TYPED_VERSION } from '../program/meaning.ts';
 import { unlessInvalid } from '../program/program.ts';
 import { ARITHMETIC_OPERATORS } from '../value/arithmetic.ts';
 import { CostError } from '../value/cost-error.ts';
@@ -153,14 +154,14 @@ it.each([
     body: expression,
     errors: [CostError],
     evaluate: (program: Uint8Array, one: Row) =>
-      matchesCondition(program, one, 1, createDocumentBudget('it')),
+      matchesCondition(program, one, 1, createDocumentBudget('it'), TYPED_VERSION),
   },
   {
     name: 'filter',
     format: FILTER_PROGRAM,
     body: expression,
     errors: [],
-    evaluate: (program: Uint8Array, one: Row) => new RowFilter(program).accepts(one),
+    evaluate: (program: Uint8Array, one: Row) => new RowFilter(program, TYPED_VERSION).accepts(one),
   },
   {
     name: 'answer',
@@ -168,7 +169,12 @@ it.each([
     body: fc.tuple(where, list(expression, 2)),
     errors: [],
     evaluate: (program: Uint8Array, one: Row) =>
-      givesSameAnswer({ keyspace: 1, digest: EMPTY_BYTES, program }, one, createDocumentBudget('it')),
+      givesSameAnswer(
+        { keyspace: 1, digest: EMPTY_BYTES, program },
+        one,
+        createDocumentBudget('it'),
+        TYPED_VERSION,
+      ),
   },
   {
     name: 'change',

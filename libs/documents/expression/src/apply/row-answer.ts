@@ -31,10 +31,11 @@ const NO_ANSWER = new Uint8Array(ANSWER_DIGEST_BYTES);
 type DigestAnswer = (row: Row | undefined, budget: Pick<WorkBudget, 'charge'>) => Uint8Array;
 
 /** For a result of `ANSWER_PROGRAM.decode`. */
-export const compileRowQuery: (decoded: Decoded<RowQuery>) => DigestAnswer = compileOnce(compileDigest);
+export const compileRowQuery: (decoded: Decoded<RowQuery>, version: number) => DigestAnswer =
+  compileOnce(compileDigest);
 
-function compileDigest({ where, items }: RowQuery): DigestAnswer {
-  const fields = new FieldList();
+function compileDigest({ where, items }: RowQuery, version: number): DigestAnswer {
+  const fields = new FieldList(version);
   const compiler = new Compiler(fields);
   const test = where && compiler.test(where);
   const writes = items.map((item) => compiler.json(item));
@@ -60,11 +61,12 @@ export function givesSameAnswer(
   { program, digest }: SeenAnswer,
   row: Row | undefined,
   budget: WorkBudget,
+  version: number,
 ): boolean {
   const compare = (): boolean => {
     const decoded = ANSWER_PROGRAM.decode(program);
     budget.charge(decoded.steps);
-    return equalBytes(compileRowQuery(decoded)(row, budget), digest);
+    return equalBytes(compileRowQuery(decoded, version)(row, budget), digest);
   };
   return program.length > 0 && unlessInvalid(compare) === true;
 }

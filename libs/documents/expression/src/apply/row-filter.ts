@@ -34,11 +34,11 @@ export class RowFilter {
 
   readonly #where: readonly [test: ReturnType<Compiler['test']>, view: RowView] | undefined;
 
-  /** @param encoded from {@link encodeRowFilter} */
-  constructor(encoded: Uint8Array) {
+  /** @param encoded from {@link encodeRowFilter} @param version of the commands */
+  constructor(encoded: Uint8Array, version: number) {
     const decoded = encoded.length === 0 ? undefined : unlessInvalid(() => FILTER_PROGRAM.decode(encoded));
     const where = decoded?.body;
-    const fields = new FieldList();
+    const fields = new FieldList(version);
     const test = where && unlessInvalid(() => new Compiler(fields).test(where));
     this.steps = decoded?.steps ?? 0;
 

@@ -83,8 +83,8 @@ export class RowUpdater {
   readonly #document: number;
   readonly #view: RowView;
 
-  constructor({ assignments, removals, where }: Update) {
-    const fields = new FieldList();
+  constructor({ assignments, removals, where }: Update, version?: number) {
+    const fields = new FieldList(version);
     this.#changes = { assignments: assignments.map(({ path }) => path), removals };
     this.#where = where && new Compiler(fields).test(where);
     this.#values = assignments.map(({ value }) => compileAssignment(value, fields));
@@ -134,6 +134,7 @@ export async function buildProposedDocument(
   assignments: readonly Assignment[],
   pacing: Pacing,
   checkDeadline?: () => void,
+  version?: number,
 ): Promise<Uint8Array> {
   const constants = assignments.map(({ value }) =>
     value.kind === 'literal' ? toJsonText(value.value) : undefined,
@@ -144,6 +145,6 @@ export async function buildProposedDocument(
     const changes = { assignments: assignments.map(({ path }) => path), removals: [] };
     return buildNewDocument(assigned, changes, pacing, checkDeadline);
   }
-  const updater = new RowUpdater({ assignments, removals: [], where: undefined });
+  const updater = new RowUpdater({ assignments, removals: [], where: undefined }, version);
   return (await updater.apply(EMPTY_ROW, undefined, pacing, checkDeadline)) as Uint8Array;
 }

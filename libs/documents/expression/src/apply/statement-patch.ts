@@ -10,6 +10,7 @@ import { listOf, optional, recordOf, TEXT, variantOf } from '../program/codec.ts
 import { stepsOfExpressions } from '../program/expression-steps.ts';
 import type { Assignment, Expression, OrderItem } from '../program/expression.ts';
 import { EXPRESSION, ORDER, PATH } from '../program/instructions.ts';
+import { TYPED_VERSION } from '../program/meaning.ts';
 import { compileOnce, ReplicatedProgram, unlessInvalid } from '../program/program.ts';
 import type { Pacing } from '../value/pacer.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
@@ -77,10 +78,12 @@ export type StatementEffect =
  */
 export class StatementPatcher {
   readonly #pacing: Pacing;
+  readonly #version: number;
   #statement: readonly CompiledChange[] | undefined;
 
-  /** @param budget of all patches of the transaction */
-  constructor(budget: WorkBudget, pacing: Pacing) {
+  /** @param budget of all patches of the transaction @param version of the commands */
+  constructor(budget: WorkBudget, pacing: Pacing, version = TYPED_VERSION) {
+    this.#version = version;
     this.#pacing = new BudgetedPacing(pacing, budget);
   }
 
@@ -141,7 +144,7 @@ export class StatementPatcher {
     const decoded = unlessInvalid(() => CHANGE_PROGRAM.decode(encoded));
     if (decoded === undefined) return undefined;
     this.#pacing.charge(decoded.steps);
-    return compileChanges(decoded);
+    return compileChanges(decoded, this.#version);
   }
 }
 
@@ -171,8 +174,8 @@ class BudgetedPacing implements Pacing {
 
 const SKIP: StatementEffect = { kind: 'skip' };
 
-const compileChanges = compileOnce((changes: readonly Change[]) =>
-  changes.map((change) => new CompiledChange(change)),
+const compileChanges = compileOnce((changes: readonly Change[], version) =>
+  changes.map((change) => new CompiledChange(change, version)),
 );
 
 class CompiledChange {
@@ -183,17 +186,19 @@ class CompiledChange {
   readonly #updater: RowUpdater | undefined;
   /** For an upsert: its rows by their keys. */
   readonly #proposals: ReadonlyMap<string | undefined, readonly Assignment[]> | undefined;
+  readonly #version: number;
 
-  constructor(change: Change) {
-    const fields = new FieldList();
+  constructor(change: Change, version: number) {
+    this.#version = version;
+    const fields = new FieldList(version);
     const compiler = new Compiler(fields);
     const { where, orderBy = [] }: Partial<Selected> = change.kind === 'upsert' ? {} : change;
     this.#where = where && compiler.test(where);
     this.#order = new RowOrder(compiler, orderBy);
     this.#view = new RowView(fields);
-    if (change.kind === 'update') this.#updater = new RowUpdater({ ...change, where: undefined });
+    if (change.kind === 'update') this.#updater = new RowUpdater({ ...change, where: undefined }, version);
     if (change.kind !== 'upsert') return;
-    this.#updater = new RowUpdater(change);
+    this.#updater = new RowUpdater(change, version);
     this.#proposals = new Map(change.rows.map(({ key, assignments }) => [key, assignments]));
   }
 
@@ -203,7 +208,8 @@ class CompiledChange {
     guard: Uint8Array,
     pacing: Pacing,
   ): Promise<StatementEffect> {
-    const proposed = this.#proposals && (await propose(this.#proposals.get(decodeUtf8(key)), pacing));
+    const proposed =
+      this.#proposals && (await propose(this.#proposals.get(decodeUtf8(key)), pacing, this.#version));
     if (row === undefined) return proposed ? { kind: 'put', document: proposed, isReplaced: true } : SKIP;
     if (!this.#isSelected(row, guard, pacing)) return SKIP;
     if (this.#updater === undefined) return { kind: 'delete' };
@@ -224,11 +230,15 @@ class CompiledChange {
   }
 }
 
-function propose(assignments: readonly Assignment[] | undefined, pacing: Pacing): Promise<Uint8Array> {
+function propose(
+  assignments: readonly Assignment[] | undefined,
+  pacing: Pacing,
+  version: number,
+): Promise<Uint8Array> {
   if (assignments === undefined) throw new PatchError('malformed', 'the statement is no upsert of this key');
   // Several steps can have the same key, and each compiles the row again.
   pacing.charge(stepsOfExpressions(assignments.map(({ value }) => value)));
-  return buildProposedDocument(assignments, pacing);
+  return buildProposedDocument(assignments, pacing, undefined, version);
 }
 
 /** The steps that are not those of a `DELETE` statement. Accepts any bytes. */

@@ -8,8 +8,9 @@ import {
   findElementCollation,
   withoutTimeCast,
 } from '../program/expression.ts';
+import { findPrecision } from '../program/meaning.ts';
 import { type Literal, literalType } from '../program/placeholder.ts';
-import { type ArithmeticOperator, createCalculator, opposite } from '../value/arithmetic.ts';
+import { createCalculator, opposite } from '../value/arithmetic.ts';
 import { decodeValue, isArray, visitElements } from '../value/elements.ts';
 import { FUNCTIONS } from '../value/functions.ts';
 import { LikePattern, PATTERN_CHAR_STEPS } from '../value/like.ts';
@@ -91,25 +92,23 @@ export class Compiler {
         return this.#case(expression.operands, (result) => this.value(result), null);
       case 'negate': {
         const operand = this.value(expression.operand);
+        const precision = findPrecision([], this.#fields.version);
         return (view) => {
           const value = operand(view);
-          return opposite(value, view.budget) ?? this.#noResult('-', [value]);
+          return opposite(value, view.budget, precision) ?? this.#noResult('-', [value]);
         };
       }
       case 'arithmetic':
-        return this.#arithmetic(
-          expression.operator,
-          this.value(expression.left),
-          this.value(expression.right),
-        );
+        return this.#arithmetic(expression);
       case 'call': {
         const { name } = expression;
         const called = FUNCTIONS[name];
         const operands = expression.operands.map((operand) => this.value(operand));
         if (name === 'COALESCE') return firstValue(operands, null);
+        const precision = findPrecision(expression.operands, this.#fields.version);
         return (view) => {
           const values = operands.map((operand) => operand(view));
-          const result = callFunction(called, values, view.budget);
+          const result = callFunction(called, values, view.budget, precision);
           // The second operand of CAST is the name of the type.
           if (name === 'CAST') return result ?? this.#noResult(`CAST to ${values[1] as string}`, [values[0]]);
           return result ?? this.#noResult(called.isOperator ? called.usage : name, values);
@@ -285,8 +284,12 @@ export class Compiler {
     };
   }
 
-  #arithmetic(operator: ArithmeticOperator, left: Evaluate, right: Evaluate): Evaluate {
-    const calculate = createCalculator(operator);
+  #arithmetic({ operator, ...sides }: Expression & { readonly kind: 'arithmetic' }): Evaluate {
+    const [left, right] = [this.value(sides.left), this.value(sides.right)];
+    const calculate = createCalculator(
+      operator,
+      findPrecision([sides.left, sides.right], this.#fields.version),
+    );
     return (view) => {
       const [a, b] = [left(view), right(view)];
       return calculate(a, b, view.budget) ?? this.#noResult(operator, [a, b]);

@@ -2,6 +2,7 @@ import { FieldReader, formatPath, type JsonPath } from '@holdfast/index';
 import { concatBytes, decodeUtf8, EMPTY_BYTES, keyText, utf8 } from '@holdfast/io';
 import { isJsonType } from '@holdfast/wire';
 import { ALL_ELEMENTS, type ColumnName, KEY_BYTES, LEASE_ID } from '../program/expression.ts';
+import { TYPED_VERSION } from '../program/meaning.ts';
 import type { Value } from '../value/value.ts';
 import { WorkBudget } from '../value/work-budget.ts';
 
@@ -30,6 +31,12 @@ export class FieldList {
   /** The number of operators and operands that were compiled with these fields. */
   expressions = 0;
   readonly #numbers = new Map<string, number>();
+  /** The version of the commands whose meaning the expressions have. */
+  readonly version: number;
+
+  constructor(version = TYPED_VERSION) {
+    this.version = version;
+  }
 
   readNumber(path: JsonPath): number {
     const name = JSON.stringify(path);

@@ -9,6 +9,14 @@ import {
   parseNumeric,
   toResult,
 } from '../value/decimal.ts';
+import {
+  DECIMAL_DIGITS_MAX,
+  fitsDecimal,
+  isExactFor,
+  isRounded,
+  type Precision,
+  toDecimalResult,
+} from '../value/precision.ts';
 import { stepsOfArithmetic, stepsOfJson } from '../value/steps.ts';
 import { WorkBudget } from '../value/work-budget.ts';
 import { beginsWith, isNumber, type PatchOperation } from './json-patch-parser.ts';
@@ -32,12 +40,20 @@ const [OPEN_OBJECT, CLOSE_OBJECT, OPEN_ARRAY, CLOSE_ARRAY, ZERO] = ['{', '}', '[
 const PASS_STEPS = 100;
 const TOKEN_STEPS = 50;
 
+/** The precision of an increment of the value at a path. It is asked only if the sum is not a double. @throws CostError */
+export type FindPrecision = (path: readonly Token[], budget: WorkBudget) => Precision;
+
 /**
  * Applies one operation of a JSON Patch (RFC 6902, section 4) to a valid document. All other bytes stay as they are.
  *
  * @throws PatchError, CostError
  */
-export function applyOperation(json: Uint8Array, operation: PatchOperation, budget: WorkBudget): Uint8Array {
+export function applyOperation(
+  json: Uint8Array,
+  operation: PatchOperation,
+  budget: WorkBudget,
+  findPrecision: FindPrecision,
+): Uint8Array {
   const { op, path, from, value } = operation;
   budget.charge(value.length);
   switch (op) {
@@ -63,10 +79,12 @@ export function applyOperation(json: Uint8Array, operation: PatchOperation, budg
     }
     case 'increment': {
       const found = search(json, path, budget);
-      if (found.depth < path.length) return create(json, path, found, sum(ZERO, value, budget));
+      const increase = (old: Uint8Array): Uint8Array =>
+        sum(old, value, budget, () => findPrecision(path, budget));
+      if (found.depth < path.length) return create(json, path, found, increase(ZERO));
       if (!isNumber(json, found.start))
         throw inapplicable(`the value is ${describe(json, found)}, not a number`);
-      return replace(json, found, sum(json.subarray(found.start, found.end), value, budget));
+      return replace(json, found, increase(json.subarray(found.start, found.end)));
     }
     case 'add_to_set':
     case 'remove_from_set':
@@ -202,8 +220,13 @@ function isCanonical(json: Uint8Array, start: number, end: number): boolean {
   return at === end;
 }
 
-/** The sum of two numbers, as in SQL: exact for integers, and otherwise the nearest double. */
-function sum(first: Uint8Array, second: Uint8Array, budget: WorkBudget): Uint8Array {
+/** The sum of two numbers, as in SQL: exact for integers and decimals, and otherwise the nearest double. */
+function sum(
+  first: Uint8Array,
+  second: Uint8Array,
+  budget: WorkBudget,
+  findPrecision: () => Precision,
+): Uint8Array {
   const tooLong = (): PatchError =>
     inapplicable(`an increment takes and makes numbers of at most ${DIGITS_MAX} digits`);
   const [a, b] = [first, second].map((text) => {
@@ -214,9 +237,15 @@ function sum(first: Uint8Array, second: Uint8Array, budget: WorkBudget): Uint8Ar
   const exact = addNumbers(a, b);
   if (exact === undefined) throw tooLong();
   const areIntegers = isInteger(a) && isInteger(b);
-  const result = toResult(exact, areIntegers);
-  if (result !== undefined) return utf8(numericText(result));
-  throw areIntegers ? tooLong() : inapplicable('the sum is beyond the range of doubles');
+  let result = toResult(exact, areIntegers);
+  if (result === undefined)
+    throw areIntegers ? tooLong() : inapplicable('the sum is beyond the range of doubles');
+  if (isRounded(exact, result) && isExactFor(findPrecision(), a, b)) {
+    if (!fitsDecimal(exact))
+      throw inapplicable(`the sum has more than ${DECIMAL_DIGITS_MAX} significant digits`);
+    result = toDecimalResult(exact);
+  }
+  return utf8(numericText(result));
 }
 
 function countElements(json: Uint8Array, { start, end }: Found, budget: WorkBudget): number {

@@ -21,7 +21,7 @@ function run(
   flags: number,
   budget = createDocumentBudget('patching'),
 ): string {
-  const work = applyPatch(utf8(document), utf8(patch), flags, VALUE_BYTES_MAX, budget);
+  const work = applyPatch(utf8(document), utf8(patch), flags, VALUE_BYTES_MAX, budget, () => 'operands');
   try {
     for (;;) {
       const { value } = work.next();
@@ -132,7 +132,7 @@ describe('a JSON Patch', () => {
     [
       '[0.12345678901234567890123,1e21]',
       ['increment /0 1', 'increment /1 1e21'],
-      '[1.1234567890123457,2e+21]',
+      '[1.12345678901234567890123,2e+21]',
     ],
     ['{"total":100}', [`increment /total ${0.1 + 0.2}`], '{"total":100.3}'],
     ['[1e308]', ['increment /0 1e308'], /beyond the range of doubles/],

@@ -1,7 +1,7 @@
 import { findJsonProblem, skipSpace, skipValue } from '@holdfast/json';
 import { HoldfastError, PatchFlag } from '@holdfast/wire';
 import { WorkBudget } from '../value/work-budget.ts';
-import { applyOperation } from './json-patch.ts';
+import { applyOperation, type FindPrecision } from './json-patch.ts';
 import { parseJsonPatch } from './json-patch-parser.ts';
 import { EMPTY_OBJECT } from './json-text.ts';
 import { applyMergePatch, parseMergePatch } from './merge-patch.ts';
@@ -40,6 +40,7 @@ export function* applyPatch(
   flags: number,
   bytesMax: number,
   budget: WorkBudget,
+  findPrecision: FindPrecision,
 ): Generator<undefined, Uint8Array, undefined> {
   const checkSize = ({ length }: Uint8Array): void => {
     if (length > bytesMax)
@@ -60,7 +61,7 @@ export function* applyPatch(
       yield;
       try {
         const before = document.length;
-        document = applyOperation(document, operation, budget);
+        document = applyOperation(document, operation, budget, findPrecision);
         if (document.length > before) checkSize(document);
       } catch (error) {
         if (!(error instanceof PatchError)) throw error;

@@ -30,9 +30,9 @@ export const UNNEST_VARIABLES = 2;
 
 /**
  * What the statement or the schema declares about an expression, beyond the JSON types of its values (ADR 0141). A `time` is a string,
- * an `interval` is a number of milliseconds, and `times` and `intervals` are arrays of them.
+ * an `interval` is a number of milliseconds, a `decimal` is a number whose arithmetic is exact, and the others are arrays of them.
  */
-export type ExpressionType = 'time' | 'times' | 'interval' | 'intervals';
+export type ExpressionType = 'time' | 'times' | 'interval' | 'intervals' | 'decimal' | 'decimal[]';
 
 /** A bound expression: its names and types are resolved, and its parameters are literals. */
 export type Expression = Operation & {

@@ -32,6 +32,8 @@ import {
   type Placeholder,
   type Step,
 } from './expression.ts';
+import { withDecimalMark } from './meaning.ts';
+import { mapOperands } from './operands.ts';
 import { placeholderLiteral } from './placeholder.ts';
 
 /** Maximum number of steps of a path in a statement. An assignment takes time quadratic in them. */
@@ -135,7 +137,12 @@ function descend(state: { depth: number }): void {
 function encodeUntyped(expression: Expression, encoding: Encoding): unknown {
   assert(expression.kind !== 'aggregate', 'the planner has replaced aggregates by slots');
   if (encoding.isReplicated) checkReplicable(expression);
-  if (expression.kind !== 'literal') return INSTRUCTION.encode(expression, encoding);
+  if (expression.kind !== 'literal') {
+    const usesDecimals =
+      expression.kind === 'call' ? FUNCTIONS[expression.name].usesDecimals : expression.kind === 'arithmetic';
+    const marked = usesDecimals === true ? mapOperands(expression, withDecimalMark) : expression;
+    return INSTRUCTION.encode(marked as typeof expression, encoding);
+  }
   if (expression.placeholder !== undefined)
     return INSTRUCTION.encode(
       { kind: 'placeholder', ...(expression.placeholder as Required<Placeholder>) },

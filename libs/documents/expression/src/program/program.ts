@@ -22,7 +22,7 @@ export interface Decoded<T> extends Pick<Decoding, 'placeholders'> {
   /** The work of compiling its expressions, in the steps of a `WorkBudget`. */
   readonly steps: number;
   /** Only for {@link compileOnce}. */
-  compiled?: unknown;
+  compiled?: { readonly version: number; readonly result: unknown } | undefined;
 }
 
 /** The JSON of a program: `[version, constants, body]`. @throws ProgramError, CostError */
@@ -103,11 +103,17 @@ export class ReplicatedProgram<T> {
 }
 
 /**
- * Compiles each decoded program once, so a program that `ReplicatedProgram` keeps stays compiled. The result must have no state that
+ * Compiles each decoded program once for a version of the commands, so a program that `ReplicatedProgram` keeps stays compiled. The result must have no state that
  * outlasts a row, and must charge the same steps in each use, because replicas have kept different programs.
  */
-export function compileOnce<T, Compiled>(compile: (body: T) => Compiled): (decoded: Decoded<T>) => Compiled {
-  return (decoded) => (decoded.compiled ??= compile(decoded.body)) as Compiled;
+export function compileOnce<T, Compiled>(
+  compile: (body: T, version: number) => Compiled,
+): (decoded: Decoded<T>, version: number) => Compiled {
+  return (decoded, version) => {
+    if (decoded.compiled?.version !== version)
+      decoded.compiled = { version, result: compile(decoded.body, version) };
+    return decoded.compiled.result as Compiled;
+  };
 }
 
 function parse(text: string): unknown {

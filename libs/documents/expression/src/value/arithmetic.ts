@@ -1,5 +1,6 @@
 import { CostError } from './cost-error.ts';
-import { add, divide, isInteger, multiply, negate, type Numeric, remainder, toResult } from './decimal.ts';
+import { add, divide, multiply, negate, type Numeric, remainder } from './decimal.ts';
+import { type Precision, toPreciseResult, toShortenedResult } from './precision.ts';
 import { stepsOfArithmetic, valueSteps } from './steps.ts';
 import { isNumeric, type Value } from './value.ts';
 import type { WorkBudget } from './work-budget.ts';
@@ -24,21 +25,24 @@ const STRING_CHARS_MAX = 1024 * 1024;
 /** The result is null if the operator has no meaning, such as `'x' + 1` and `1 / 0`, or if it is too large. */
 export function createCalculator(
   operator: ArithmeticOperator,
+  precision: Precision = 'operands',
 ): (a: Value, b: Value, budget: WorkBudget) => Value {
   if (operator === '||') return concatenation;
   const calculate = OF_NUMBERS[operator];
+  // Few quotients have an exact form.
+  const kept = operator === '/' ? 'double' : precision;
   return (a, b, budget) => {
     if (!isNumeric(a) || !isNumeric(b)) return null;
     budget.charge(stepsOfArithmetic(a, b));
-    return toResult(calculate(a, b), isInteger(a) && isInteger(b)) ?? null;
+    return toPreciseResult(calculate(a, b), kept, a, b) ?? null;
   };
 }
 
 /** The unary minus. */
-export function opposite(value: Value, budget: WorkBudget): Value {
+export function opposite(value: Value, budget: WorkBudget, precision: Precision): Value {
   if (!isNumeric(value)) return null;
   budget.charge(valueSteps(value));
-  return toResult(negate(value), isInteger(value)) ?? null;
+  return toShortenedResult(negate(value), precision, value) ?? null;
 }
 
 /** Copies nothing: the operation that uses the result is charged for its characters. */

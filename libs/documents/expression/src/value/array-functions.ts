@@ -4,6 +4,7 @@ import { CostError } from './cost-error.ts';
 import { ExactSum } from './exact-sum.ts';
 import { isArray, visitElements } from './elements.ts';
 import { GroupKeyMap, toGroupKey } from './group-key.ts';
+import type { Precision } from './precision.ts';
 import type { FunctionTable } from './scalar-function.ts';
 import { valueSteps } from './steps.ts';
 import { isNull, JsonText, toJsonText, type Value } from './value.ts';
@@ -59,9 +60,9 @@ function remove([array, value]: readonly Value[], budget: WorkBudget): Value {
   return new JsonText(`[${kept.join()}]`);
 }
 
-function sum([array]: readonly Value[], budget: WorkBudget): Value {
+function sum([array]: readonly Value[], budget: WorkBudget, precision: Precision): Value {
   if (!isArray(array)) return null;
-  const total = new ExactSum(false, budget);
+  const total = new ExactSum(false, budget, precision);
   total.add(0);
   visitElements(array, budget, (element) => {
     total.add(element);
@@ -102,6 +103,6 @@ export const ARRAY_FUNCTIONS: FunctionTable = {
   },
   ARRAY_APPEND: { usage: 'ARRAY_APPEND(array, value)', operands: [2, 2], embeds: true, call: append },
   ARRAY_REMOVE: { usage: 'ARRAY_REMOVE(array, value)', operands: [2, 2], embeds: true, call: remove },
-  ARRAY_SUM: { usage: 'ARRAY_SUM(array)', operands: [1, 1], call: sum },
+  ARRAY_SUM: { usage: 'ARRAY_SUM(array)', operands: [1, 1], usesDecimals: true, call: sum },
   ARRAY_OVERLAP: { usage: 'ARRAY_OVERLAP(array, array)', operands: [2, 2], call: overlap },
 };

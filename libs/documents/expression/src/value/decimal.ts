@@ -4,6 +4,7 @@ import { parseDecimal } from '@holdfast/json';
 
 // The number model. Every operation is first computed exactly, in decimal. If its operands and its result are integers, that
 // is the result. Every other result is rounded to the nearest double: see `toResult`.
+// The exception is a result of decimals: see `precision.ts`.
 
 /** A number that is not a safe integer: `coefficient x 10^exponent`, where the coefficient is not divisible by 10. */
 export class Decimal {
@@ -66,11 +67,14 @@ export function toResult(exact: Numeric | undefined, ofIntegers: boolean): Numer
     const digits = magnitude(coefficient).toString().length + exponent;
     return digits <= DIGITS_MAX ? new Decimal(coefficient, exponent, true) : undefined;
   }
-  if (magnitude(coefficient) < DOUBLE_COEFFICIENT_END && Math.abs(exponent) <= DOUBLE_EXPONENT_MAX) {
-    return new Decimal(coefficient, exponent);
-  }
+  if (isShort(exact)) return new Decimal(coefficient, exponent);
   const double = Number(`${coefficient}e${exponent}`);
   return Number.isFinite(double) && double !== 0 ? parseNumeric(double.toExponential()) : undefined;
+}
+
+/** Whether a number has so few digits that a double certainly holds it. */
+export function isShort({ coefficient, exponent }: Decimal): boolean {
+  return magnitude(coefficient) < DOUBLE_COEFFICIENT_END && Math.abs(exponent) <= DOUBLE_EXPONENT_MAX;
 }
 
 export function parseNumeric(text: string): Numeric {

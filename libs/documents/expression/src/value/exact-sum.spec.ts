@@ -16,7 +16,7 @@ function drawNumber(random: Prng): string {
 it('reads and adds short decimals like the general arithmetic does', () => {
   const random = new Prng(1);
   for (let round = 0; round < scaled(200); round++) {
-    const sum = new ExactSum(false, new WorkBudget('a test'));
+    const sum = new ExactSum(false, new WorkBudget('a test'), 'operands');
     let expected: Numeric = 0;
     for (let i = 0; i < 50; i++) {
       const text = drawNumber(random);

@@ -8,11 +8,12 @@ import {
   parseNumeric,
   toResult,
 } from './decimal.ts';
+import { checkDecimal, isExactFor, isRounded, type Precision } from './precision.ts';
 import { stepsOfArithmetic } from './steps.ts';
 import { isNumeric, typeName, type Value } from './value.ts';
 import type { WorkBudget } from './work-budget.ts';
 
-/** The state of a sum, as JSON. */
+/** The state of a sum, as JSON: the sum, the count, 1 if all values are integers, and a further 1 if it is a decimal. */
 type PartialSum = readonly (string | number)[];
 
 /** Amounts with at most this many decimal places are added as whole multiples of the last place, while that is exact. */
@@ -29,8 +30,11 @@ export class ExactSum {
   #units = 0;
   #count = 0;
   #ofIntegers = true;
+  #precision: Precision;
 
-  constructor(isAverage: boolean, budget: WorkBudget) {
+  constructor(isAverage: boolean, budget: WorkBudget, precision: Precision) {
+    // An average is a quotient.
+    this.#precision = isAverage ? 'double' : precision;
     this.#isAverage = isAverage;
     this.#budget = budget;
   }
@@ -58,13 +62,15 @@ export class ExactSum {
     this.#count++;
     if (isNumeric(value)) {
       this.#ofIntegers &&= isInteger(value);
+      if (typeof value !== 'number' && isExactFor(this.#precision, value)) this.#precision = 'decimal';
       this.#add(value);
     } else {
       this.#sum = undefined;
     }
   }
 
-  merge([sum, count, ofIntegers]: PartialSum): void {
+  merge([sum, count, ofIntegers, isDecimal]: PartialSum): void {
+    if (isDecimal === 1) this.#precision = 'decimal';
     this.#ofIntegers &&= ofIntegers === 1;
     this.#count += Number(count);
     if (sum === '') this.#sum = undefined;
@@ -73,13 +79,16 @@ export class ExactSum {
 
   part(): PartialSum {
     const sum = this.#total();
-    return [sum === undefined ? '' : numericText(sum), this.#count, this.#ofIntegers ? 1 : 0];
+    const part = [sum === undefined ? '' : numericText(sum), this.#count, this.#ofIntegers ? 1 : 0];
+    return this.#precision === 'decimal' ? [...part, 1] : part;
   }
 
+  /** @throws CostError */
   result(): Value {
     const sum = this.#total();
     if (this.#count === 0 || sum === undefined) return null;
     this.#budget.charge(stepsOfArithmetic(sum, this.#count));
-    return toResult(this.#isAverage ? divide(sum, this.#count) : sum, this.#ofIntegers) ?? null;
+    const result = toResult(this.#isAverage ? divide(sum, this.#count) : sum, this.#ofIntegers);
+    return this.#precision === 'decimal' && isRounded(sum, result) ? checkDecimal(sum) : (result ?? null);
   }
 }

@@ -4,7 +4,6 @@ import { ARRAY_FUNCTIONS } from './array-functions.ts';
 import {
   Decimal,
   DIGITS_MAX,
-  isInteger,
   negate,
   type Numeric,
   parseNumeric,
@@ -13,6 +12,7 @@ import {
   toResult,
 } from './decimal.ts';
 import { characterLength } from './like.ts';
+import { type Precision, toShortenedResult } from './precision.ts';
 import type { FunctionTable, ScalarFunction } from './scalar-function.ts';
 import { stepsOfArithmetic } from './steps.ts';
 import { TIME_FUNCTIONS } from './time-functions.ts';
@@ -27,14 +27,27 @@ function ofText(usage: string, call: (text: string) => Value): ScalarFunction {
   };
 }
 
-function ofNumber(usage: string, call: (value: Numeric) => Numeric | undefined): ScalarFunction {
-  return { usage, operands: [1, 1], call: ([value]) => (isNumeric(value) ? (call(value) ?? null) : null) };
+function ofNumber(
+  usage: string,
+  call: (value: Numeric, precision: Precision) => Numeric | undefined,
+): ScalarFunction {
+  return {
+    usage,
+    operands: [1, 1],
+    call: ([value], _, precision) => (isNumeric(value) ? (call(value, precision) ?? null) : null),
+  };
 }
 
 /** A fraction is rounded to an exact integer. A double such as 1e300 has no fraction, and stays a double. */
-function rounded(value: Numeric, direction: 'floor' | 'ceil' | 'round'): Numeric | undefined {
+function rounded(
+  value: Numeric,
+  direction: 'floor' | 'ceil' | 'round',
+  precision: Precision,
+): Numeric | undefined {
   const isLargeDouble = value instanceof Decimal && !value.isInteger && value.exponent >= 0;
-  return toResult(toInteger(value, direction), !isLargeDouble);
+  return isLargeDouble
+    ? toShortenedResult(value, precision, value)
+    : toResult(toInteger(value, direction), true);
 }
 
 /** The position after `count` code points from `from`, or the end of the text. */
@@ -74,7 +87,7 @@ function toNumber(value: Value, budget: WorkBudget): Numeric | undefined {
   return number;
 }
 
-function cast([value, type]: readonly Value[], budget: WorkBudget): Value {
+function cast([value, type]: readonly Value[], budget: WorkBudget, precision: Precision): Value {
   if (isNull(value)) return null;
   if (type === 'TEXT') return typeof value === 'string' ? value : toJsonText(value);
   if (type === 'BOOLEAN') {
@@ -85,7 +98,7 @@ function cast([value, type]: readonly Value[], budget: WorkBudget): Value {
   }
   const number = toNumber(value, budget);
   if (number === undefined || type === 'NUMERIC') return number ?? null;
-  return rounded(number, isNegative(number) ? 'ceil' : 'floor') ?? null;
+  return rounded(number, isNegative(number) ? 'ceil' : 'floor', precision) ?? null;
 }
 
 /** Steps for each part into which a string is split. */
@@ -141,20 +154,22 @@ export const FUNCTIONS: FunctionTable = {
     },
     call: cast,
   },
-  ABS: ofNumber('ABS(number)', (value) =>
-    toResult(isNegative(value) ? negate(value) : value, isInteger(value)),
+  ABS: ofNumber('ABS(number)', (value, precision) =>
+    toShortenedResult(isNegative(value) ? negate(value) : value, precision, value),
   ),
-  CEIL: ofNumber('CEIL(number)', (value) => rounded(value, 'ceil')),
-  FLOOR: ofNumber('FLOOR(number)', (value) => rounded(value, 'floor')),
+  CEIL: ofNumber('CEIL(number)', (value, precision) => rounded(value, 'ceil', precision)),
+  FLOOR: ofNumber('FLOOR(number)', (value, precision) => rounded(value, 'floor', precision)),
   ROUND: {
     usage: 'ROUND(number[, digits behind the point])',
     operands: [1, 2],
-    call: (operands) => {
+    call: (operands, _, precision) => {
       const [value, digits] = operands.length === 1 ? [operands[0], 0] : operands;
       if (!isNumeric(value) || typeof digits !== 'number' || digits < 0 || digits > ROUND_DIGITS_MAX)
         return null;
       return (
-        (digits === 0 ? rounded(value, 'round') : toResult(roundTo(value, digits), isInteger(value))) ?? null
+        (digits === 0
+          ? rounded(value, 'round', precision)
+          : toShortenedResult(roundTo(value, digits), precision, value)) ?? null
       );
     },
   },

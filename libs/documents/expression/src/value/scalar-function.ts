@@ -1,4 +1,5 @@
 import { Decimal } from './decimal.ts';
+import type { Precision } from './precision.ts';
 import { stepsOfArithmetic, stepsOfScan } from './steps.ts';
 import type { Value } from './value.ts';
 import type { WorkBudget } from './work-budget.ts';
@@ -9,7 +10,9 @@ export interface ScalarFunction {
   /** For documentation and error messages. */
   readonly usage: string;
   /** @param budget has been charged for one pass over the operands, and is charged for any further work */
-  readonly call: (operands: readonly Value[], budget: WorkBudget) => Value;
+  readonly call: (operands: readonly Value[], budget: WorkBudget, precision: Precision) => Value;
+  /** True when its result depends on whether its operand is declared as a decimal. */
+  readonly usesDecimals?: true;
   /** True when the function does not read the content of its operands, so that their size costs nothing. */
   readonly isShallow?: true;
   /** True when its operands become parts of its result. `SET` then requires that each of them has a value. */
@@ -39,6 +42,7 @@ export function callFunction(
   { call, isShallow, expands }: ScalarFunction,
   operands: readonly Value[],
   budget: WorkBudget,
+  precision: Precision = 'operands',
 ): Value {
   if (isShallow !== true) {
     // Rounding aligns a number with an integer.
@@ -49,5 +53,5 @@ export function callFunction(
   // The test is a second pass over the text.
   if (typeof first === 'string' && expands !== undefined)
     budget.charge((expands.test(first) ? EXPANSION_STEPS : 1) * first.length);
-  return call(operands, budget);
+  return call(operands, budget, precision);
 }

@@ -32,6 +32,6 @@ it('a condition has a limited size, and those of a transaction share a budget', 
   const budget = createDocumentBudget('checking');
   expect(() => {
     for (let i = 0; i < DOCUMENT_STEPS_MAX / FIELD_CONDITION_BYTES_MAX; i++)
-      matchesCondition(condition, ROW, 0, budget);
+      matchesCondition(condition, ROW, 0, budget, 7);
   }).toThrow(CostError);
 });

@@ -125,6 +125,7 @@ function patchContent(
       patchFlags,
       VALUE_BYTES_MAX,
       createDocumentBudget('the patch'),
+      () => 'operands',
     );
     let step = work.next();
     while (step.done !== true) step = work.next();

@@ -9,6 +9,7 @@ import {
   ROW_CHANGES_MAX,
   type RowQuery,
   unlessInvalid,
+  TYPED_VERSION,
 } from '@holdfast/expression';
 import { EMPTY_BYTES, equalBytes, type Revision } from '@holdfast/io';
 import type { RequestedStep } from '@holdfast/transport';
@@ -145,7 +146,8 @@ export class NamedRows {
   #compile(wanted: RowQuery | undefined, updates: StoredKey['updates']): Answering {
     const query = wanted && updates && traceQuery(wanted, updates);
     const program = query && unlessInvalid(() => ANSWER_PROGRAM.encode(query));
-    const digest = program && unlessInvalid(() => compileRowQuery(ANSWER_PROGRAM.decode(program)));
+    const digest =
+      program && unlessInvalid(() => compileRowQuery(ANSWER_PROGRAM.decode(program), TYPED_VERSION));
     if (query === undefined || program === undefined || digest === undefined) return () => undefined;
     return (row) =>
       // Any row that appears would change the answer, which the revision tells.

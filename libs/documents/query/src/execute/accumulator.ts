@@ -1,6 +1,7 @@
 import {
   ExactSum,
   findCollation,
+  findPrecision,
   GroupKeyMap,
   isNull,
   toGroupKey,
@@ -37,7 +38,7 @@ export function newAccumulator({ name, distinct, operand }: Aggregate, budget: W
       return new Count(operand === undefined);
     case 'SUM':
     case 'AVG':
-      return new ExactSum(name === 'AVG', budget);
+      return new ExactSum(name === 'AVG', budget, findPrecision(operand === undefined ? [] : [operand]));
     case 'MIN':
       return new Extreme(-1, collation, budget);
     case 'MAX':

@@ -16,11 +16,12 @@ import {
   toProgramJson,
   type Value,
   variantOf,
+  withDecimalMark,
 } from '@holdfast/expression';
 import { base64Url, pureKernels, utf8 } from '@holdfast/io';
 import { QueryRequestError } from '../bind/bindings.ts';
 import type { SelectItem } from '../language/ast.ts';
-import type { GroupsPlan, RowsPlan, SelectPlan } from '../plan/select-plan.ts';
+import type { Aggregate, GroupsPlan, RowsPlan, SelectPlan } from '../plan/select-plan.ts';
 
 /** Every list of a plan is shorter, because the statement limits it. */
 const LONGEST_LIST = 2 ** 14;
@@ -40,18 +41,25 @@ const COMMON = {
   lookup: optional(recordOf({ searched: EXPRESSIONS, where: CONDITION, refusal: TEXT })),
 };
 
+const AGGREGATE = recordOf<Aggregate>({
+  name: oneOf('COUNT', 'SUM', 'AVG', 'MIN', 'MAX'),
+  distinct: FLAG,
+  operand: optional(EXPRESSION),
+});
+
+function markSum(aggregate: Aggregate): Aggregate {
+  const { name, operand } = aggregate;
+  return name === 'SUM' ? { ...aggregate, operand: operand && withDecimalMark(operand) } : aggregate;
+}
+
 const PLAN = variantOf<Omit<RowsPlan, 'steps'> | Omit<GroupsPlan, 'steps'>>({
   rows: COMMON,
   groups: {
     ...COMMON,
     having: CONDITION,
     groupBy: EXPRESSIONS,
-    aggregates: listOf(
-      recordOf({
-        name: oneOf('COUNT', 'SUM', 'AVG', 'MIN', 'MAX'),
-        distinct: FLAG,
-        operand: optional(EXPRESSION),
-      }),
+    aggregates: listOf<Aggregate>(
+      { ...AGGREGATE, encode: (one, encoding) => AGGREGATE.encode(markSum(one), encoding) },
       LONGEST_LIST,
     ),
     distinct: FLAG,

@@ -1,8 +1,12 @@
 import { companionName, type KeyspaceRecord } from '@holdfast/catalog';
 import type { KeyspaceInfo } from '@holdfast/client';
-import type { BackedUpCompanion } from '@holdfast/coordination';
+import {
+  type BackedUpCompanion,
+  isDeduplicationRow,
+  RESTORED_DEDUPLICATION_FORMAT,
+} from '@holdfast/coordination';
 import { decodeUtf8, utf8 } from '@holdfast/io';
-import { StoredRowsReader } from '@holdfast/wire';
+import { HoldfastError, StoredRowsReader } from '@holdfast/wire';
 import { continueInCopy } from '../cluster/feed-continuation.ts';
 import { readIdentity } from '../cluster/identity.ts';
 import { readRestoreRecord } from '../cluster/restore-record.ts';
@@ -59,6 +63,18 @@ export class RestoredCompanion {
     return retrying(this.#world, this.#signal, (options) =>
       companionRestore.isMissing(this.#describe(target), isSameCluster, options),
     );
+  }
+
+  /** @throws HoldfastError `HF_UNSUPPORTED` if a process of the previous release could still meet rows that it would misread */
+  async checkFormat(): Promise<void> {
+    const { formats } = await retrying(this.#world, this.#signal, () => this.#world.client.cluster.status());
+    if (formats >= RESTORED_DEDUPLICATION_FORMAT) return;
+    for await (const row of this.#rows('q')) {
+      if (!isDeduplicationRow(row)) continue;
+      const detail =
+        'the queues of the backup have deduplication ids, which need the new formats: run holdfast cluster finalize first, or restore only the rows, into another keyspace';
+      throw new HoldfastError('HF_UNSUPPORTED', { detail });
+    }
   }
 
   /** Adds them to a keyspace that has the restored rows. It can be repeated. A feed continues only in a staging keyspace with all its rows. */

@@ -11,8 +11,8 @@ const DAY_MS = 86_400_000;
 const LARGE = 'x'.repeat(600_000);
 
 class World extends BackupCluster {
-  constructor(seed = 1, objects = new DirectoryStore(new SimDisk({ seed }), '/backups')) {
-    super(seed, objects);
+  constructor(seed = 1, objects = new DirectoryStore(new SimDisk({ seed }), '/backups'), settings = {}) {
+    super(seed, objects, settings);
     this.objects = objects;
   }
 
@@ -95,6 +95,20 @@ describe('a deleted keyspace', () => {
 
       await restoreBackup(world.backups, { part, rollback: true });
       expect(await world.drain('shop', 'placed')).toEqual([]);
+    });
+  });
+
+  it('returns with deduplication ids only after the upgrade is finalized', async () => {
+    const world = new World(1, undefined, { commandVersion: 6, finalize: 'manual' });
+    await world.run(async () => {
+      const filled = await backUpAndDelete(world);
+      await expect(restoreBackup(world.backups, { part })).rejects.toMatchObject({ code: 'HF_UNSUPPORTED' });
+      expect((await world.client.keyspaces.list()).filter(({ state }) => state === 'active')).toMatchObject([
+        { name: 'default' },
+      ]);
+      await world.client.cluster.change({ finalize: true });
+      await restoreBackup(world.backups, { part });
+      await expectReturned(world, 'shop', filled);
     });
   });
 

@@ -73,7 +73,7 @@ function fulfils(where: Uint8Array, key: Uint8Array, version: Version | undefine
   const contentType = decodeUtf8(version.contentType) ?? '';
   const row = { key, revision, contentType, expiresAtMs: 0, bytes, start: 0, end: bytes.length, epoch: 0 };
   try {
-    return matchesCondition(where, row, wallMsOfRevision(revision), createDocumentBudget('the condition'));
+    return matchesCondition(where, row, wallMsOfRevision(revision), createDocumentBudget('the condition'), 6);
   } catch (error) {
     if (!(error instanceof CostError)) throw error;
     // One row must not stop a feed, and an event too many is better than a missing one.

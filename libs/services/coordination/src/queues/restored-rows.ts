@@ -33,6 +33,14 @@ const STAGES: readonly (readonly string[])[] = [
 ];
 export const QUEUE_STAGES: number = STAGES.length;
 
+/** The first format in which the row of a deduplication id can have the whole id of its message. Version 0.1.0 would misread it. */
+export const RESTORED_DEDUPLICATION_FORMAT = 7;
+
+/** For a row of any queue. */
+export function isDeduplicationRow({ key }: BackedUpRow): boolean {
+  return key[key.indexOf('\0') + 1] === Lane.accepted;
+}
+
 /** The stage in which a row is restored; -1: none. */
 export function findQueueStage(keys: QueueKeys, { key }: BackedUpRow): number {
   const lane = key[keys.prefix.length];

@@ -211,7 +211,13 @@ function listWriters({ replica, used: { reads, intervals } }: Part): readonly Pr
  */
 async function voteAt(
   { tree, pacing }: Pick<NodeContext, 'tree' | 'pacing'>,
-  { transaction, replica: { descriptor } }: Part,
+  {
+    transaction,
+    replica: {
+      descriptor,
+      proposals: { version },
+    },
+  }: Part,
   revision: number,
   nowMs: number,
 ): Promise<{ readonly vote: Uint8Array; readonly expiries: readonly number[] }> {
@@ -219,7 +225,10 @@ async function voteAt(
   addTransaction(builder, transaction, () => 0);
   const command = new CommandReader(builder.finish(1, nowMs));
   command.next();
-  const unit = await withRowsCompared({ tree, revision, nowMs, descriptor, pacing }, readUnit(command));
+  const unit = await withRowsCompared(
+    { tree, revision, nowMs, descriptor, pacing, version },
+    readUnit(command),
+  );
   const expiries: number[] = [];
   const live = (found: Lookup | undefined): LiveVersion => {
     if (found === undefined) return ABSENT;
@@ -232,7 +241,7 @@ async function voteAt(
     const found = tree.get(key, revision);
     return found instanceof Promise ? found.then(live) : live(found);
   };
-  const state = { readLive, documents: new DocumentWork(pacing).begin(nowMs), isAnswered: true };
+  const state = { readLive, documents: new DocumentWork(pacing).begin(nowMs, version), isAnswered: true };
   const { votes } = await finish(prepare([{ unit, member: 0, expected: Resolution.success }], state, nowMs));
   return { vote: votes[0], expiries };
 }

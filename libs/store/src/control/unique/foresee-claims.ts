@@ -33,7 +33,7 @@ export interface ForeseenClaims {
  */
 export async function foreseeClaims(
   { tree, pacing }: Pick<NodeContext, 'tree' | 'pacing'>,
-  { unique, descriptor }: Replica,
+  { unique, descriptor, proposals: { version } }: Replica,
   nowMs: number,
   addUnit: (command: CommandBuilder) => void,
 ): Promise<ForeseenClaims> {
@@ -42,10 +42,10 @@ export async function foreseeClaims(
   const command = new CommandReader(builder.finish(1, nowMs));
   command.next();
   const read = readUnit(command);
-  const state = { tree, revision: undefined, nowMs, descriptor, pacing };
+  const state = { tree, revision: undefined, nowMs, descriptor, pacing, version };
   const unit = comparesRows(read) ? await withRowsCompared(state, read) : read;
   const overlay = new CommandOverlay(tree);
-  const documents = new DocumentWork(pacing).begin(nowMs);
+  const documents = new DocumentWork(pacing).begin(nowMs, version);
   const { outcome, writes } = await decide(unit, (key) => overlay.live(key, nowMs), false, documents);
   const succeeded = hasSucceeded(unit, outcome);
   const refusal = outcome.verdict === 'applied' ? undefined : VERDICT_CODE[outcome.verdict];

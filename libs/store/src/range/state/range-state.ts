@@ -1,6 +1,7 @@
 import { assert, type KeyInterval, type RangeId } from '@holdfast/io';
 import { type Tree, WriteBatch } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/expression';
+import type { CommandVersion } from '../../base/format-version.ts';
 import { UNPACED } from './indexes/paced-work.ts';
 import { RangeTransactions, type TransactionState } from './transactions/range-transactions.ts';
 import { type AppliedMark, appliedMarkId, encodeAppliedMark } from './applied-mark.ts';
@@ -44,6 +45,8 @@ export class RangeState {
   term = 0;
   /** Time of the current command. It determines what has expired: see {@link AppliedMark.timeMs}. */
   timeMs = 0;
+  /** Of the current command. */
+  version: CommandVersion = 0;
   /** What the last command has given to the range that it created. */
   given: TransactionState | undefined;
   /** What the current command has emptied. */
@@ -83,9 +86,10 @@ export class RangeState {
   }
 
   /** A command begins. */
-  begin(mark: AppliedMark): void {
+  begin(mark: AppliedMark, version: CommandVersion): void {
+    this.version = version;
     this.timeMs = mark.timeMs;
-    this.documents.begin(mark.timeMs);
+    this.documents.begin(mark.timeMs, version);
     this.term = mark.term;
     this.#mark = mark;
   }

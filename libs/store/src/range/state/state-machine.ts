@@ -128,7 +128,7 @@ export class StateMachine {
       sink?.settled(0, refusal);
       return undefined;
     }
-    state.begin(mark);
+    state.begin(mark, command.version);
     rules.isOutdated = state.descriptor !== undefined && isOutdated(command, state.descriptor);
     if (created !== undefined) {
       addMarks(batch, descriptorMarks(state.tree, created));

@@ -264,7 +264,14 @@ export class QueryExecutor {
     const checks =
       recorder &&
       (await buildReadChecks(
-        { tree: rows, revision, nowMs, indexes, pacing: this.#turns },
+        {
+          tree: rows,
+          revision,
+          nowMs,
+          indexes,
+          pacing: this.#turns,
+          version: ranges[0].replica.proposals.version,
+        },
         { statement: request, keyspace, ranges, spans: recorder.spans },
       ));
     return {

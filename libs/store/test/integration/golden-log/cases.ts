@@ -416,6 +416,29 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
     patch('{"n":3}', ['0']),
     ...[1, 2].map((n) => statement(`UPDATE k SET n = n + ${n} WHERE TRUE`, ['0'])),
   ],
+  'decimals in statements': [
+    put(['{"a":12345678901234.5678,"b":0.0001}', '{"a":12345678901234.5,"b":0.00001}']),
+    statement(
+      'UPDATE k SET sum = a + b, difference = b - a, product = a * a, rest = a % 7, third = a / 3, opposite = -a, size = ABS(-a), rounded = ROUND(a, 4), total = ARRAY_SUM(JSON_ARRAY(a, b)), converted = CAST(a AS NUMERIC) + b, marked = COALESCE(a, CAST(c AS NUMERIC)) + b WHERE TRUE',
+      ['0', '1'],
+    ),
+    statement('UPDATE k SET a = a * a * a WHERE TRUE', ['0']),
+    condition('a + b = 12345678901234.5679', ['0', '1']),
+    readCheck('a + b = 12345678901234.5679', 1, { revision: 200, newestRevision: 111 }),
+    answerCheck('SELECT a + b FROM k', '{"a":12345678901234.5679,"b":0}'),
+  ],
+  'increments of decimals': [
+    setSchema(
+      '{"properties":{"d":{"$ref":"#/$defs/d"},"list":{"items":{"anyOf":[{"$ref":"#/$defs/d"},{"type":"null"}]}},"map":{"additionalProperties":{"format":"decimal"}}},"$defs":{"d":{"type":"number","format":"decimal"}}}',
+    ),
+    put([
+      '{"long":12345678901234.5678,"n":12345678901234.5,"d":12345678901234.5,"list":[12345678901234.5],"map":{"x":12345678901234.5}}',
+    ]),
+    ...['/long', '/n', '/d', '/list/0', '/map/x'].map((path) =>
+      patch(`[{"op":"increment","path":"${path}","value":0.00001}]`, ['0'], PatchFlag.jsonPatch),
+    ),
+    patch('[{"op":"increment","path":"/d","value":1e-25}]', ['0'], PatchFlag.jsonPatch),
+  ],
   'the keys of a table': [
     setSchema('{}', [
       { name: 'p', type: 'N' },

@@ -35,6 +35,7 @@ import {
   PatchFlag,
   VALUE_BYTES_MAX,
 } from '@holdfast/wire';
+import { COMMAND_VERSION_MAX } from '../../../src/base/format-version.ts';
 import { dataKey } from '../../../src/base/tree-keys.ts';
 import type { CommandBuilder } from '../../../src/log/commands/command-builder.ts';
 import { ConditionKind, MutationKind, Resolution } from '../../../src/log/commands/command.ts';
@@ -237,7 +238,7 @@ export function answerCheck(
         const row = document === undefined ? undefined : toRow('', utf8(document));
         seen = {
           program: ANSWER_PROGRAM.encode(query),
-          digest: compileRowQuery(ANSWER_PROGRAM.decode(ANSWER_PROGRAM.encode(query)))(
+          digest: compileRowQuery(ANSWER_PROGRAM.decode(ANSWER_PROGRAM.encode(query)), COMMAND_VERSION_MAX)(
             row,
             createDocumentBudget('it'),
           ),

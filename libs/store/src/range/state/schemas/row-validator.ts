@@ -1,5 +1,6 @@
+import type { FindPrecision } from '@holdfast/expression';
 import { keyText } from '@holdfast/io';
-import { Schema, type Verdict } from '@holdfast/schema';
+import { Schema, type SchemaDefinition, type Verdict } from '@holdfast/schema';
 import { isJsonType } from '@holdfast/wire';
 import { findValueStart, isMarkedPlainJson, readStoredValue } from '../../../base/stored-value.ts';
 import { decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
@@ -38,12 +39,28 @@ export class RowValidator {
   validate(key: Uint8Array, stored: Uint8Array): Verdict | undefined {
     const own = this.#enforced.size === 0 ? undefined : this.#enforced.get(decodeKeyspaceId(key));
     if (own?.definition === undefined) return undefined;
-    let schema = compiled.get(own);
-    if (schema === undefined) compiled.set(own, (schema = Schema.compile(own.definition)));
+    const schema = compile(own, own.definition);
     const rowKey = own.definition.key && decodeUserKey(key);
     if (isMarkedPlainJson(stored))
       return schema.validate(stored.subarray(findValueStart(stored, 0)), true, rowKey);
     const { contentType, value } = readStoredValue(stored);
     return schema.validate(isJsonType(keyText(contentType)) ? value : undefined, false, rowKey);
   }
+
+  /** For the increments of a row. @param key a tree key */
+  findPrecision(key: Uint8Array): FindPrecision {
+    return (pointer, budget) => {
+      const own = this.#enforced.get(decodeKeyspaceId(key));
+      if (own?.definition === undefined) return 'operands';
+      const { isDecimal, steps } = compile(own, own.definition).findDecimal(pointer);
+      budget.charge(steps);
+      return isDecimal ? 'decimal' : 'operands';
+    };
+  }
+}
+
+function compile(own: RangeSchema, definition: SchemaDefinition): Schema {
+  let schema = compiled.get(own);
+  if (schema === undefined) compiled.set(own, (schema = Schema.compile(definition)));
+  return schema;
 }

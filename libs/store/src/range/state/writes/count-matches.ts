@@ -3,6 +3,7 @@ import type { Lookup } from '@holdfast/lsm';
 import { RowFilter } from '@holdfast/expression';
 import type { ReadSpan, SeenMatches } from '@holdfast/wire';
 import { intersectSpans, joinSpans } from '@holdfast/index';
+import type { CommandVersion } from '../../../base/format-version.ts';
 import { dataKey, decodeKeyspaceId } from '../../../base/tree-keys.ts';
 import type { RangeIndex } from '../indexes/range-index.ts';
 import {
@@ -21,7 +22,8 @@ const READ_STEPS_SHIFT = 12;
 export interface CountedRows extends PacedReads {
   /** Rows that have expired by then are absent: milliseconds since 1970. */
   readonly nowMs: number;
-
+  /** Selects the meaning of the filters. */
+  readonly version: CommandVersion;
   readonly indexes: readonly RangeIndex[];
 }
 
@@ -63,8 +65,8 @@ export class MatchCounter {
     check: CountedCheck,
     { revisionMax, readsMax }: CountLimits,
   ): Promise<Pick<SeenMatches, 'count' | 'reads' | 'newestRevision'> | undefined> {
-    const { nowMs, pacing } = this.#rows;
-    const filter = new RowFilter(check.filter);
+    const { nowMs, pacing, version } = this.#rows;
+    const filter = new RowFilter(check.filter, version);
     pacing.charge(filter.steps);
     let [count, reads, newestRevision] = [0, 0, 0];
     const visit: Visit = (key, found, entries) => {

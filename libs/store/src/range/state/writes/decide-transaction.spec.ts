@@ -32,7 +32,12 @@ class State {
 
   decide(unit: AtomicMutation, isAnswered: boolean): Decision {
     this.looked = 0;
-    const decision = decide(unit, (key) => this.#live(key), isAnswered, new DocumentWork(UNPACED));
+    const decision = decide(
+      unit,
+      (key) => this.#live(key),
+      isAnswered,
+      new DocumentWork(UNPACED).begin(0, 7),
+    );
     if (decision instanceof Promise) throw new Error('nothing comes from a disk here');
     return decision;
   }

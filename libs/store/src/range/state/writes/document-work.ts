@@ -3,16 +3,19 @@ import {
   applyPatch,
   CostError,
   DOCUMENT_STEPS_MAX,
+  type FindPrecision,
   givesSameAnswer,
   matchesCondition,
   type Pacing,
   PatchError,
   type Row,
   StatementPatcher,
+  TYPED_VERSION,
   type WorkBudget,
   ProgramError,
 } from '@holdfast/expression';
 import { describeViolation, isJsonType, PatchFlag, FINGERPRINT_BYTES, readSeenAnswer } from '@holdfast/wire';
+import type { CommandVersion } from '../../../base/format-version.ts';
 import {
   markPlainJson,
   readStoredValue,
@@ -62,6 +65,7 @@ export class DocumentWork {
   validator: RowValidator = new RowValidator(undefined);
   readonly #pacing: Pacing;
   #nowMs = 0;
+  #version: CommandVersion = 0;
   /** Of the current command. Equal on all replicas. */
   #steps = 0;
 
@@ -70,7 +74,8 @@ export class DocumentWork {
   }
 
   /** A command begins. @param nowMs its time */
-  begin(nowMs: number): this {
+  begin(nowMs: number, version: CommandVersion): this {
+    this.#version = version;
     this.#nowMs = nowMs;
     this.#steps = 0;
     return this;
@@ -98,7 +103,7 @@ export class DocumentWork {
     const before = budget.steps;
     let result: boolean | MutationOutcome;
     try {
-      result = matchesCondition(value.subarray(FINGERPRINT_BYTES), row, this.#nowMs, budget);
+      result = matchesCondition(value.subarray(FINGERPRINT_BYTES), row, this.#nowMs, budget, this.#version);
     } catch (error) {
       if (!(error instanceof ProgramError || error instanceof CostError)) throw error;
       // Work that ends at a limit has not been charged.
@@ -123,7 +128,7 @@ export class DocumentWork {
     if (seen.keyspace !== decodeKeyspaceId(key)) return false;
     if (live.revision === conditionRevision) return true;
     const before = budget.steps;
-    const isSame = givesSameAnswer(seen, toRow(key, live), budget);
+    const isSame = givesSameAnswer(seen, toRow(key, live), budget, this.#version);
     this.#steps += budget.steps - before;
     this.#pacing.charge(budget.steps - before);
     return this.#pacing.isOver ? this.#pacing.wait().then(() => isSame) : isSame;
@@ -195,7 +200,7 @@ export class DocumentWork {
   openStatements(
     budget: WorkBudget,
   ): (step: Step, live: LiveVersion) => Promise<Evaluated | MutationOutcome> {
-    const patcher = new StatementPatcher(budget, this.#pacing);
+    const patcher = new StatementPatcher(budget, this.#pacing, this.#version);
     return async (step, { revision, value }) => {
       const before = budget.steps;
       try {
@@ -236,7 +241,7 @@ export class DocumentWork {
     return stored;
   }
 
-  *#patch({ value }: Step, live: LiveVersion, budget: WorkBudget): Work<Patched | MutationOutcome> {
+  *#patch({ key, value }: Step, live: LiveVersion, budget: WorkBudget): Work<Patched | MutationOutcome> {
     const has = (flag: number): boolean => (value[0] & flag) !== 0;
     const given = readStoredValue(value, PATCH_HEAD_BYTES);
     // The version can be a view that is not valid after a pause.
@@ -255,6 +260,7 @@ export class DocumentWork {
       loadU32(value, 1),
       budget,
       this.#pacing,
+      this.#version < TYPED_VERSION ? () => 'double' : this.validator.findPrecision(key),
     );
     this.#steps += budget.steps - before;
     if ('verdict' in document) return document;
@@ -276,8 +282,9 @@ export function* patchDocument(
   bytesMax: number,
   budget: WorkBudget,
   pacing: Pacing,
+  findPrecision: FindPrecision,
 ): Work<Uint8Array | MutationOutcome> {
-  const work = applyPatch(json, patch, flags, bytesMax, budget);
+  const work = applyPatch(json, patch, flags, bytesMax, budget, findPrecision);
   let result: Uint8Array | MutationOutcome | undefined;
   while (result === undefined) {
     const before = budget.steps;

@@ -72,7 +72,7 @@ export class MutationApplier {
     next: (unit: AtomicMutation) => Promise<void> | undefined,
   ): Promise<void> | undefined {
     if (!comparesRows(unit)) return next(unit);
-    const { tree, rules, descriptor, pacing, timeMs: nowMs } = this.#state;
+    const { tree, rules, descriptor, pacing, version, timeMs: nowMs } = this.#state;
     // Rows of another range can be in the same tree, in any state.
     const hasLeft = unit.checks.some((check) => {
       const interval = checkedInterval(check);
@@ -80,7 +80,7 @@ export class MutationApplier {
     });
     if (hasLeft) return this.#answer(unit, refused('moved', 0), sink);
     const earlier = unit.votes === undefined ? undefined : this.#group?.earlier;
-    return withRowsCompared({ tree, revision: undefined, nowMs, descriptor, pacing }, unit).then(
+    return withRowsCompared({ tree, revision: undefined, nowMs, descriptor, pacing, version }, unit).then(
       async (compared) => {
         const isStale = earlier !== undefined && (await finish(earlier.areIn(usedKeys(compared))));
         return isStale ? this.#answer(unit, refused('postponed', 0), sink) : next(compared);

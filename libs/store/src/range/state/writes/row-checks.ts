@@ -14,7 +14,7 @@ import { type CountedRows, MatchCounter } from './count-matches.ts';
 const SPARE_READS = 256;
 
 /** The state of a range that checks of intervals are compared with. */
-export interface ComparedState extends Pick<CountedRows, 'tree' | 'revision' | 'nowMs'> {
+export interface ComparedState extends Pick<CountedRows, 'tree' | 'revision' | 'nowMs' | 'version'> {
   readonly descriptor: RangeDescriptor | undefined;
   readonly pacing: Pacing;
 }

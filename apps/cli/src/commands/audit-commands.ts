@@ -366,7 +366,8 @@ function levels(text: string, before: Readonly<Record<string, string>> = {}): Re
 /** A time in ISO 8601, or a duration before now. */
 function moment(text: string): string {
   const time = new Date(/^\d{4}-\d\d-\d\d/.test(text) ? text : Date.now() - duration(text));
-  if (Number.isNaN(time.getTime()))
+  // `Date` would read some abbreviations of time zones, and ignore others.
+  if (Number.isNaN(time.getTime()) || /^\d{4}-.*[a-su-y]/i.test(text.replace(/(?:UTC|GMT)$/i, '')))
     throw new InvalidArgumentError('Expected a time such as 2026-11-01T00:00:00Z.');
   return time.toISOString();
 }

@@ -100,3 +100,4 @@ export { AdmissionQueue, type AdmissionRequest, SHED_RETRY_AFTER_MS } from './ad
 export { countWhile } from './binary-search.ts';
 export { formatKey } from './format-key.ts';
 export { fromHex, randomHex, toHex } from './hex.ts';
+export { findTimeZoneProblem, findZoneFormat } from './time-zone.ts';

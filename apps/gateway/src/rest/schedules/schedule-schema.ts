@@ -24,7 +24,12 @@ export const newScheduleSchema = z.strictObject({
     .describe(
       'Five fields from the minute to the day of the week, a macro such as `@daily`, or `@every 90m`. Six fields begin with the second. They and intervals below a minute need the role `admin`.',
     ),
-  time_zone: z.string().min(1).max(64).optional().describe('A name of the IANA database. Default `UTC`.'),
+  time_zone: z
+    .string()
+    .min(1)
+    .max(64)
+    .optional()
+    .describe('A name of the IANA database with a slash, or `UTC`, which is the default.'),
   queue: nameSchema.describe('A queue of the same keyspace. The caller needs the right to write it.'),
   body: jsonTextSchema.optional().describe('Of every message: any JSON of at most 16 KiB. Default `null`.'),
   priority,

@@ -2137,7 +2137,7 @@ export type ListQueuesResult = {
 export type PutQueueScheduleBody = {
     /** Five fields from the minute to the day of the week, a macro such as `@daily`, or `@every 90m`. Six fields begin with the second. They and intervals below a minute need the role `admin`. */
     readonly cron: string;
-    /** A name of the IANA database. Default `UTC`. */
+    /** A name of the IANA database with a slash, or `UTC`, which is the default. */
     readonly time_zone?: string | undefined;
     /** A queue of the same keyspace. The caller needs the right to write it. */
     readonly queue: string;

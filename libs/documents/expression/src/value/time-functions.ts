@@ -1,5 +1,5 @@
 import { type Instant, parseInstant } from '@holdfast/index';
-import { LruMap } from '@holdfast/io';
+import { assert, findTimeZoneProblem, findZoneFormat } from '@holdfast/io';
 import { add, multiply, negate, numericText, parseNumeric, toInteger, toResult } from './decimal.ts';
 import type { FunctionTable } from './scalar-function.ts';
 import { TIME_STEPS } from './steps.ts';
@@ -17,10 +17,6 @@ const NS_PER_MS = 1_000_000;
 /** Steps to look up the offset of a zone, and to prepare a zone for that. */
 const OFFSET_STEPS = 500;
 const ZONE_STEPS = 50_000;
-const ZONE_CHARS_MAX = 64;
-/** Most prepared zones of a process. */
-const ZONES_MAX = 512;
-const zones = new LruMap<string, Intl.DateTimeFormat>(ZONES_MAX);
 
 /** Undefined unless the value is the text of a date or a time. */
 export function toInstant(value: Value): Instant | undefined {
@@ -37,33 +33,19 @@ function formatTime(ms: Value): string | null {
   return typeof ms === 'number' && Math.abs(ms) <= TIME_MS_MAX ? new Date(ms).toISOString() : null;
 }
 
-/** @throws RangeError for a name that the time zone database does not have */
-function getZone(timeZone: string): Intl.DateTimeFormat {
-  let format = zones.get(timeZone);
-  if (format === undefined) {
-    format = new Intl.DateTimeFormat('en-US', { timeZone, timeZoneName: 'longOffset' });
-    zones.set(timeZone, format);
-  }
-  return format;
-}
-
-function checkZone(name: Value, budget: WorkBudget): string | undefined {
+function checkZone(name: Value, budget: WorkBudget, allowsOffset = true): string | undefined {
   budget.charge(ZONE_STEPS);
-  try {
-    if (typeof name === 'string' && name.length <= ZONE_CHARS_MAX && getZone(name) !== undefined)
-      return undefined;
-  } catch (error) {
-    if (!(error instanceof RangeError)) throw error;
-  }
-  return "a time zone is a name of the IANA database, such as 'Europe/Zurich', or an offset such as '+05:30'";
+  return findTimeZoneProblem(name, { allowsOffset });
 }
 
 /** What the clocks of a zone are ahead of UTC at a time, in milliseconds. @param zone undefined: UTC */
 function findOffset(zone: Value, ms: number, budget: WorkBudget): number {
   if (typeof zone !== 'string') return 0;
   budget.charge(OFFSET_STEPS);
+  const format = findZoneFormat(zone);
+  assert(format !== undefined, 'a zone is a constant, which has been checked');
   const [, sign = '+', hours = '0', minutes = '0', seconds = '0'] =
-    /GMT([+-])(\d\d):(\d\d)(?::(\d\d))?$/.exec(getZone(zone).format(ms)) ?? [];
+    /GMT([+-])(\d\d):(\d\d)(?::(\d\d))?$/.exec(format.format(ms)) ?? [];
   return (sign === '-' ? -1000 : 1000) * (3600 * Number(hours) + 60 * Number(minutes) + Number(seconds));
 }
 
@@ -163,12 +145,9 @@ function addMonths([time, months]: readonly Value[], budget: WorkBudget): Value 
   return formatInstant(date.setUTCDate(Math.min(day, date.getUTCDate())), instant.ns);
 }
 
-/** PostgreSQL reads an offset with the opposite sign here, and an abbreviation such as `CET` as a fixed offset. */
+/** PostgreSQL reads an offset after `AT TIME ZONE` with the opposite sign. */
 function checkZoneName(name: Value, budget: WorkBudget): string | undefined {
-  const isName = typeof name === 'string' && /^(?:UTC|GMT)$|\//i.test(name);
-  return isName && checkZone(name, budget) === undefined
-    ? undefined
-    : "AT TIME ZONE takes 'UTC' or a name of the IANA database, such as 'Europe/Zurich'";
+  return checkZone(name, budget, false);
 }
 
 /** What the clocks of a zone show at an instant. The text has no offset, so other functions read it as if it were in UTC. */

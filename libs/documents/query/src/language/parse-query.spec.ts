@@ -95,6 +95,8 @@ describe('an error has a position and the expected tokens', () => {
     ['SELECT * FROM k WHERE (a, b) < (1, 2, 3)', 'a row of 2 values is compared with a row of 3'],
     ['SELECT a FROM k ORDER BY 2', 'the result has the columns 1 to 1'],
     ["SELECT DATE(a, 'Mars/Olympus') FROM k", 'a time zone is a name of the IANA database'],
+    ["SELECT DATE(a, 'AST') FROM k", 'a time zone is a name of the IANA database'],
+    ["SELECT DATE_TRUNC('day', a, 'BST') FROM k", 'a time zone is a name of the IANA database'],
     ['SELECT DATE(a, zone) FROM k', 'DATE takes a literal or a parameter here'],
     ["SELECT DATE_TRUNC('days', a) FROM k", "the unit is one of 'second'"],
     ['SELECT ANY x IN [1] SATISFIES SUM(x) > 1 END FROM k', 'cannot use the element x'],

@@ -82,7 +82,6 @@ describe('the occurrences of a cron expression', () => {
     ['0 0 30 2 *', 'UTC', 'invalid'],
     [`${'1,'.repeat(200)}1 * * * *`, 'UTC', 'at most'],
     ['* * * * *', 'Europe/Nowhere', 'time zone'],
-    ['* * * * *', '+01:00', 'time zone'],
   ])('are refused for %j in %s', (text, timeZone, message) => {
     expect(() => new Cron(text, timeZone)).toThrow(message);
   });

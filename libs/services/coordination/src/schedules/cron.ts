@@ -3,7 +3,7 @@
  * to instants. The library's own handling of time zones (5.10.7) loses or repeats occurrences when clocks change: `cron.spec.ts` has
  * the cases.
  */
-import { asError, LruMap } from '@holdfast/io';
+import { asError, findZoneFormat } from '@holdfast/io';
 import { badRequest } from '@holdfast/wire';
 import { type CronExpression, CronExpressionParser } from 'cron-parser';
 import { CRON_CHARS_MAX, DELAY_MS_MAX } from '../limits.ts';
@@ -12,10 +12,6 @@ import { normalizeFields } from './cron-fields.ts';
 const DAY_MS = 24 * 60 * 60 * 1000;
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: DAY_MS };
 const MACROS = ['@yearly', '@annually', '@monthly', '@weekly', '@daily', '@hourly'];
-/** The number of time zones whose formatters are cached. */
-const ZONES_MAX = 1000;
-/** A formatter takes far longer to create than to use. */
-const formats = new LruMap<string, Intl.DateTimeFormat>(ZONES_MAX);
 
 /**
  * When clocks change, an expression that names hours keeps to the local time: a repeated time occurs once, at its first instant, and
@@ -26,7 +22,7 @@ export class Cron {
   readonly #format: Intl.DateTimeFormat;
   readonly #namesHours: boolean;
 
-  /** @param timeZone a name of the IANA database. @throws HoldfastError `HF_BAD_REQUEST` */
+  /** @param timeZone any that the runtime knows, because 0.1.0 has stored abbreviations too. @throws HoldfastError `HF_BAD_REQUEST` */
   constructor(text: string, timeZone: string) {
     this.#expression = parse(text);
     this.#format = findFormat(timeZone);
@@ -95,7 +91,6 @@ export class Cron {
 export function readTiming(text: string, timeZone: string): Pick<Cron, 'next'> {
   const intervalMs = readIntervalMs(text);
   if (intervalMs === undefined) return new Cron(text, timeZone);
-  findFormat(timeZone);
   if (intervalMs > DELAY_MS_MAX) throw badRequest('an interval has at most 366 days');
   return { next: (afterMs) => (Math.floor(afterMs / intervalMs) + 1) * intervalMs };
 }
@@ -134,19 +129,7 @@ function parse(text: string): CronExpression {
 }
 
 function findFormat(timeZone: string): Intl.DateTimeFormat {
-  const known = formats.get(timeZone);
-  if (known !== undefined) return known;
-  try {
-    // Only some releases of Node.js accept offsets such as +01:00.
-    if (!/^[A-Za-z][\w+/-]{0,63}$/.test(timeZone)) throw new RangeError();
-    const format = new Intl.DateTimeFormat('en-US', {
-      timeZone,
-      year: 'numeric',
-      timeZoneName: 'longOffset',
-    });
-    formats.set(timeZone, format);
-    return format;
-  } catch {
-    throw badRequest('the time zone must be a name of the IANA database, such as Europe/Berlin or UTC');
-  }
+  const format = findZoneFormat(timeZone);
+  if (format !== undefined) return format;
+  throw badRequest(`this release of Node.js does not know the time zone ${JSON.stringify(timeZone)}`);
 }

@@ -1,5 +1,6 @@
+import { findTimeZoneProblem } from '@holdfast/io';
 import type { Named } from '@holdfast/transport';
-import { HoldfastError } from '@holdfast/wire';
+import { badRequest, HoldfastError } from '@holdfast/wire';
 import type { ListQueuesRequest } from '../coordination.ts';
 import {
   CATCH_UP_MS_DEFAULT,
@@ -55,6 +56,10 @@ export class Schedules {
 
   async put(request: Named & ScheduleDefinition, call: Call): Promise<ScheduleInfo> {
     const definition = checkDefinition(request);
+    const problem = findTimeZoneProblem(definition.timeZone);
+    // Programs put their schedules at every start, so one that 0.1.0 has stored can keep its zone.
+    if (problem !== undefined && (await this.get(request, call))?.timeZone !== definition.timeZone)
+      throw badRequest(problem);
     const cron = readTiming(definition.cron, definition.timeZone);
     refuseOwnerKey(request);
     const queue = new QueueKeys(await this.#directory.companion(request.keyspace, call), definition.queue);

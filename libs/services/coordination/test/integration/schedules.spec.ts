@@ -1,9 +1,12 @@
 /// <reference lib="esnext.array" />
 import { createBackup, listBackups, restoreBackup } from '@holdfast/backup';
+import { companionName } from '@holdfast/catalog';
 import type { Client } from '@holdfast/client';
+import { decodeUtf8, utf8 } from '@holdfast/io';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { RepositoryCluster } from '@holdfast/sim/testing/backup-repository';
 import { type CoordinationCluster, inCluster } from '@holdfast/sim/testing/coordination-cluster';
+import { OpKind } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 
 const EVERY_SECOND = { cron: '* * * * * *', queue: 'ticks' };
@@ -25,6 +28,28 @@ async function stopAllFor(world: CoordinationCluster, ms: number): Promise<void>
 }
 
 describe('a schedule', () => {
+  it('is refused in an abbreviated zone or an offset, unless 0.1.0 has stored it with that zone', () =>
+    inCluster(async (db) => {
+      const { schedules } = db.keyspace('default');
+      const daily = { cron: '0 9 * * *', queue: 'ticks' };
+      const { nextAtMs } = await schedules.put('old', { ...daily, timeZone: 'America/Anchorage' });
+      for (const timeZone of ['AST', '+01:00'])
+        for (const name of ['old', 'new'])
+          await expect(schedules.put(name, { ...daily, timeZone })).rejects.toThrow(
+            "such as 'Europe/Zurich'",
+          );
+
+      const row = {
+        keyspace: companionName(await db.keyspaces.describe('default')),
+        key: utf8('pschedule/old\0d'),
+      };
+      const stored = decodeUtf8((await db.execute({ kind: OpKind.get, ...row })).value);
+      await db.execute({ kind: OpKind.put, ...row, value: utf8(stored.replace('America/Anchorage', 'AST')) });
+      await schedules.pause('old');
+      expect(await schedules.resume('old')).toMatchObject({ timeZone: 'AST', nextAtMs });
+      expect(await schedules.put('old', { ...daily, timeZone: 'AST', body: 1 })).toMatchObject({ nextAtMs });
+    }));
+
   it('enqueues one message for each occurrence with several runners, and none after its deletion', () =>
     inCluster(async (db, world) => {
       const { schedules } = db.keyspace('default');

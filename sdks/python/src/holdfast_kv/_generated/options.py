@@ -140,7 +140,7 @@ class ScheduleDefinition(TypedDict):
     """
     time_zone: NotRequired[str | None]
     """
-    A name of the IANA database. Default `UTC`.
+    A name of the IANA database with a slash, or `UTC`, which is the default.
     """
     queue: str
     """

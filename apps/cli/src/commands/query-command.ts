@@ -15,9 +15,17 @@ import { type Format, FORMATS } from '@holdfast/import';
 import { asError, assert } from '@holdfast/io';
 import { applyDefinition, isKeyspaceStatement, parseKeyspaceStatement } from '@holdfast/migrate';
 import { type Command, Option } from 'commander';
-import { splitTransaction, TRANSACTION_SYNTAX } from '@holdfast/query/transaction-block';
+import {
+  locateAt,
+  locateError,
+  locateListError,
+  readTransaction,
+  type ScriptStatement,
+  splitScript,
+  type TransactionBlock,
+} from '@holdfast/query/script';
 import { toClusterError } from '../client-error.ts';
-import { EXIT, toAppliedError } from '../cluster-error.ts';
+import { ClusterError, EXIT, toAppliedError } from '../cluster-error.ts';
 import { connectionOptions, type ConnectionOptions, openClient } from '../connection.ts';
 import { type Output, OutputError } from '../output.ts';
 import { planText, ResultTable } from '../query/result-table.ts';
@@ -69,7 +77,7 @@ export function addQueryCommand(program: Command, output: Output): void {
       await using client = await openClient(options);
       const runner = new StatementPrinter(client, options, output);
       if (text === undefined) await prompt(client, runner, output);
-      else await runner.run(text, parameters.map(toJson));
+      else await runner.runArgument(text, parameters.map(toJson));
     });
 }
 
@@ -93,14 +101,15 @@ async function prompt(client: Client, runner: StatementPrinter, output: Output):
     output.note(
       'A statement ends with ";". Type "help" for examples. Tab completes, and Ctrl-D ends the prompt.',
     );
-  for await (const { text, signal } of reader.statements()) {
+  for await (const { statements, signal } of reader.statements()) {
     try {
-      await runner.run(text, [], signal);
+      await runner.runInScript(statements, [], signal);
       // The next statement of a script relies on this one having changed all its rows.
-      if (!isTerminal && runner.hasFailedRows) return;
+      if (!isTerminal && runner.hasFailedRows)
+        return output.note(locateAt(statements[0], 'the script has stopped here').message);
     } catch (error) {
-      if (!isTerminal || !(error instanceof HoldfastError)) throw error;
-      output.note(toClusterError(error).message);
+      if (!isTerminal || !(error instanceof ClusterError)) throw error;
+      output.note(error.message);
     }
   }
 }
@@ -119,20 +128,51 @@ class StatementPrinter {
     this.#output = output;
   }
 
-  /** @param parameters JSON texts @throws HoldfastError */
-  async run(text: string, parameters: readonly string[], signal?: AbortSignal): Promise<void> {
-    if (isKeyspaceStatement(text)) return this.#define(text, parameters, signal);
-    const block = splitTransaction(text);
-    if (block === undefined) return this.#print(text, parameters, this.#client.statements, signal);
-    const { ending, statements: listed } = block;
-    if (ending === 'missing' || ending === 'invalid')
-      throw new HoldfastError('HF_BAD_REQUEST', { detail: TRANSACTION_SYNTAX });
+  /** Runs one statement or one transaction. @param parameters JSON texts @throws HoldfastError, ClusterError */
+  runArgument(text: string, parameters: readonly string[]): Promise<void> {
+    const statements = splitScript(text);
+    return readTransaction(statements) === undefined
+      ? this.#run(text, parameters)
+      : this.runInScript(statements, parameters);
+  }
+
+  /** @param statements one, or those of a transaction @throws ClusterError with the position in the script */
+  async runInScript(
+    statements: readonly ScriptStatement[],
+    parameters: readonly string[],
+    signal?: AbortSignal,
+  ): Promise<void> {
+    const [first] = statements;
+    const block = readTransaction(statements);
+    if (block?.problem !== undefined)
+      throw toClusterError(new HoldfastError('HF_BAD_REQUEST', { detail: block.problem.message }));
+    try {
+      await (block === undefined
+        ? this.#run(first.text, parameters, signal)
+        : this.#transact(block, parameters));
+    } catch (error) {
+      if (!(error instanceof HoldfastError)) throw error;
+      const { detail = error.info.title } = error;
+      const located =
+        block === undefined ? locateError(detail, first) : locateListError(detail, block.statements);
+      const { message } = located ?? locateAt(first, detail);
+      throw new ClusterError({ ...toClusterError(error).problem, detail: message });
+    }
+  }
+
+  #run(text: string, parameters: readonly string[], signal?: AbortSignal): Promise<void> {
+    return isKeyspaceStatement(text)
+      ? this.#define(text, parameters, signal)
+      : this.#print(text, parameters, this.#client.statements, signal);
+  }
+
+  async #transact({ statements: listed }: TransactionBlock, parameters: readonly string[]): Promise<void> {
     const { consistency = 'strong', revision, deadlineMs, idempotencyKey: key, atomic } = this.#options;
     if (parameters.length > 0 || consistency !== 'strong' || revision !== undefined || !atomic)
       throw new UsageError('a transaction takes no parameters, --consistency, --revision or --no-atomic');
     if (listed.length === 0) return this.#output.note('nothing was applied');
     const result = await this.#client.listRunner.transact({
-      statements: listed.map((one) => ({ text: one, parameters: [] })),
+      statements: listed.map(({ text }) => ({ text, parameters: [] })),
       enqueue: [],
       deadlineMs,
       idempotencyKey: key === undefined ? undefined : Buffer.from(key),
@@ -140,13 +180,12 @@ class StatementPrinter {
     if ('failure' in result) {
       const { statement, changes } = result.failure;
       if (changes !== undefined) this.#changes(changes);
-      return this.#output.note(
-        `nothing was applied, because this statement has failed: ${listed[statement]}`,
-      );
+      const reason = `nothing was applied, because this statement has failed: ${listed[statement].text}`;
+      return this.#output.note(locateAt(listed[statement], reason).message);
     }
     try {
       for (const [i, page] of result.results.entries())
-        await this.#print(listed[i], [], {
+        await this.#print(listed[i].text, [], {
           page: () => Promise.resolve({ ...page, revision: result.revision }),
         });
     } catch (error) {

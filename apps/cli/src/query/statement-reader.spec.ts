@@ -7,12 +7,16 @@ import { text as readAll } from 'node:stream/consumers';
 import { setImmediate } from 'node:timers/promises';
 import { afterAll, describe, expect, it } from 'vitest';
 import { PROMPT_HELP } from './prompt-help.ts';
-import { resolveHistoryFile, StatementReader } from './statement-reader.ts';
+import { resolveHistoryFile, StatementReader, type TypedStatement } from './statement-reader.ts';
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-history-'));
 afterAll(() => rmSync(folder, { recursive: true }));
 
-async function read(text: string | Buffer): Promise<readonly string[]> {
+function toText({ statements }: TypedStatement): string {
+  return statements.map(({ text, isEnded }) => (isEnded ? `${text};` : text)).join(' ');
+}
+
+async function read(text: string | Buffer, format = toText): Promise<readonly string[]> {
   const input = Readable.from([text]);
   using reader = new StatementReader({
     input,
@@ -21,26 +25,31 @@ async function read(text: string | Buffer): Promise<readonly string[]> {
     historyFile: undefined,
   });
   const statements: string[] = [];
-  for await (const statement of reader.statements()) statements.push(statement.text);
+  for await (const statement of reader.statements()) statements.push(format(statement));
   return statements;
 }
 
 describe('statements of a file', () => {
-  it('end with a semicolon at the end of a line, or with the file', async () => {
-    expect(await read("SELECT 'a;b'\n FROM k; \n\nSELECT 2")).toEqual([
-      "SELECT 'a;b'\n FROM k; ",
-      'SELECT 2',
-    ]);
+  it('end with a semicolon, or with the file', async () => {
+    expect(await read("SELECT 'a;b'\n FROM k; \n\nSELECT 2")).toEqual(["SELECT 'a;b'\n FROM k;", 'SELECT 2']);
     expect(await read('\n \n')).toEqual([]);
     expect(await read('SELECT 1;\nexit\nSELECT 2;')).toEqual(['SELECT 1;']);
   });
 
-  it.each(['-- old ones;\n AND old;', "'a;\r\nb';", '/* a;\n */;', '"a;\n";', "'--'; -- note"])(
+  it.each(['a -- old ones;\n AND old;', "'a;\r\nb';", 'a /* a;\n */ b;', '"a;\n";', "'--';"])(
     'do not end inside a comment or a string, as in %j',
     async (text) => {
-      expect(await read(`${text}\nSELECT 2;\n-- the end`)).toEqual([text, 'SELECT 2;']);
+      expect(await read(`${text} -- note\nSELECT 2;\n-- the end`)).toEqual([text, 'SELECT 2;']);
     },
   );
+
+  it('can share a line, and know their places in the file', async () => {
+    const script = '-- a\n\na; b\n c; BEGIN; d;\n/* e;\n */ f; COMMIT; BEGIN;\ng';
+    const listPlaces = ({ statements }: TypedStatement): string =>
+      statements.map(({ line, column }) => `${line}:${column}`).join();
+    expect(await read(script)).toEqual(['a;', 'b\n c;', 'BEGIN; d; f; COMMIT;', 'BEGIN; g']);
+    expect(await read(script, listPlaces)).toEqual(['3:1', '3:4', '4:5,4:12,6:5,6:8', '6:16,7:1']);
+  });
 
   it('must be valid UTF-8', async () => {
     await expect(read(Buffer.from("SELECT 'Z\u00fcrich';", 'latin1'))).rejects.toThrow('not valid UTF-8');
@@ -61,7 +70,7 @@ describe('a prompt', () => {
       input.write(text);
       const { value, done } = await next;
       if (done === true) return statements;
-      statements.push(value.text);
+      statements.push(toText(value));
     }
     return [...statements, 'goes on after Ctrl-D'];
   }
@@ -85,7 +94,7 @@ describe('a prompt', () => {
       input.write(key);
       await setImmediate();
     }
-    expect((await next).value?.text).toBe("SELECT 'sel\t' FROM\n\tusers;");
+    expect(toText((await next).value)).toBe("SELECT 'sel\t' FROM\n\tusers;");
     expect(await readAll(output.end())).toContain(PROMPT_HELP);
   });
 
@@ -102,7 +111,7 @@ describe('a prompt', () => {
     await aborted;
     const second = typed.next();
     input.write('SELECT 2;\r');
-    expect((await second).value?.text).toBe('SELECT 2;');
+    expect(toText((await second).value)).toBe('SELECT 2;');
   });
 
   it('remembers lines, for the next time as well, in a file for the user alone', async () => {

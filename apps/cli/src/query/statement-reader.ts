@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
 import { PassThrough } from 'node:stream';
-import { maskQuoted, splitTransaction } from '@holdfast/query/transaction-block';
+import { isOpenTransaction, type Position, type ScriptStatement, splitScript } from '@holdfast/query/script';
 import { homeDirectory } from '../home-directory.ts';
 import { UsageError } from '../usage-error.ts';
 import { complete } from './completion.ts';
@@ -26,13 +26,14 @@ export interface ReaderOptions {
 }
 
 export interface TypedStatement {
-  readonly text: string;
+  /** One statement, or all of a transaction. In a terminal, lines count from the last empty prompt. */
+  readonly statements: readonly ScriptStatement[];
   /** Aborted by Ctrl-C while the statement runs. */
   readonly signal: AbortSignal;
 }
 
 /**
- * Reads statements from a terminal or a file. Each ends with a `;` at the end of a line, outside of strings and comments, or with the end of a file. In a
+ * Reads statements from a terminal or a file. Each ends with a `;` outside of strings and comments, or with the end of a file. In a
  * terminal, Ctrl-D discards an unfinished statement. Ctrl-C discards the typed text or aborts the running statement, and otherwise ends the prompt.
  */
 export class StatementReader implements Disposable {
@@ -40,7 +41,13 @@ export class StatementReader implements Disposable {
   readonly #lines: Interface | undefined;
   /** Complete statements in the order of input. */
   readonly #statements = new PassThrough({ objectMode: true });
-  #typed: string[] = [];
+  /** The text of the statement that has not ended, and where it begins. */
+  #typed = '';
+  #origin: Position = { line: 1, column: 1 };
+  /** The number of the next line. */
+  #line = 1;
+  /** The statements of the transaction that has not ended. */
+  #begun: ScriptStatement[] = [];
   #running: AbortController | undefined;
 
   constructor({ input, output, isTerminal, historyFile, keyspaces = () => [] }: ReaderOptions) {
@@ -61,7 +68,7 @@ export class StatementReader implements Disposable {
     this.#lines.on('line', (line) => {
       // `readline` has replaced bytes that are not UTF-8.
       if (line.includes('\uFFFD')) this.#statements.write(new UsageError('the input is not valid UTF-8'));
-      else if (this.#typed.length > 0 || !HELP.test(line)) this.#take(line);
+      else if (!this.#isIdle || !HELP.test(line)) this.#take(line);
       else {
         output.write(PROMPT_HELP);
         this.#prompt();
@@ -75,12 +82,12 @@ export class StatementReader implements Disposable {
   /** @throws UsageError when a file is not valid UTF-8, after the statements before that place */
   async *statements(): AsyncGenerator<TypedStatement, void, undefined> {
     this.#prompt();
-    for await (const text of this.#statements as AsyncIterable<string | Error>) {
-      if (text instanceof Error) throw text;
+    for await (const statements of this.#statements as AsyncIterable<readonly ScriptStatement[] | Error>) {
+      if (statements instanceof Error) throw statements;
       this.#running = new AbortController();
-      yield { text, signal: this.#running.signal };
+      yield { statements, signal: this.#running.signal };
       this.#running = undefined;
-      this.#prompt();
+      if (this.#statements.readableLength === 0) this.#prompt();
     }
   }
 
@@ -108,39 +115,58 @@ export class StatementReader implements Disposable {
     this.#end();
   }
 
+  get #isIdle(): boolean {
+    return this.#typed === '' && this.#begun.length === 0;
+  }
+
   #take(line: string): void {
-    if (this.#typed.length === 0 && /^\s*(?:exit|quit|\\q)\s*;?\s*$/i.test(line)) return this.#end();
-    if (this.#typed.length > 0 || line.trim() !== '') this.#typed.push(line);
-    if (line.includes(';') && isComplete(skeleton(this.#typed))) this.#complete();
-    else this.#prompt();
+    if (this.#isIdle && /^\s*(?:exit|quit|\\q)\s*;?\s*$/i.test(line)) return this.#end();
+    if (this.#isIdle && this.#lines !== undefined) this.#line = 1;
+    const isFirst = this.#typed === '';
+    if (isFirst) this.#origin = { line: this.#line, column: 1 };
+    this.#line++;
+    this.#typed += `${line}\n`;
+    if (!((isFirst || line.includes(';')) && this.#takeEnded())) this.#prompt();
+  }
+
+  /** Passes on the statements that have ended. @returns whether one of them can run */
+  #takeEnded(): boolean {
+    const text = this.#typed;
+    let canRun = false;
+    this.#typed = '';
+    for (const statement of splitScript(text, this.#origin)) {
+      if (statement.isEnded) {
+        this.#begun.push(statement);
+        if (isOpenTransaction(this.#begun)) continue;
+        this.#statements.write(this.#begun.splice(0));
+        canRun = true;
+      } else [this.#typed, this.#origin] = [text.slice(statement.at), statement];
+    }
+    return canRun;
   }
 
   #completeWord(line: string, keyspaces: readonly string[]): [string[], string] {
-    const lines = [...this.#typed, line];
+    const text = this.#typed + line;
     // In a string or a comment, and as indentation, a tab is a part of the text.
-    const isText = !skeleton(
-      [...lines.slice(0, -1), `${line};`].map((text) => text.replaceAll('"', '')),
-    ).endsWith(';');
+    const probe = `${text.replaceAll('"', '')}x;`;
+    const last = splitScript(probe).at(-1);
+    const isText = last === undefined || last.at + last.text.length !== probe.length - 1;
     if (isText || line.trim() === '') return [[`${line}\t`], line];
-    return complete(lines.join('\n'), keyspaces);
+    return complete(text, keyspaces);
   }
 
   #end(): void {
     if (!this.#statements.writable) return;
-    if (this.#lines === undefined && skeleton(this.#typed) !== '') this.#complete();
+    const rest = [...this.#begun, ...splitScript(this.#typed, this.#origin)];
+    if (this.#lines === undefined && rest.length > 0) this.#statements.write(rest);
     this.#statements.end();
     this.#lines?.close();
   }
 
-  #complete(): void {
-    this.#statements.write(this.#typed.join('\n'));
-    this.#typed = [];
-  }
-
   #interrupt(): void {
     if (this.#running !== undefined) return this.#running.abort();
-    if (this.#typed.length === 0 && this.#lines?.line === '') return this.#end();
-    this.#typed = [];
+    if (this.#isIdle && this.#lines?.line === '') return this.#end();
+    [this.#typed, this.#begun] = ['', []];
     // Moves to the end of the line, then deletes everything before it.
     this.#lines?.write(null, { ctrl: true, name: 'e' });
     this.#lines?.write(null, { ctrl: true, name: 'u' });
@@ -149,19 +175,9 @@ export class StatementReader implements Disposable {
 
   #prompt(): void {
     if (this.#lines === undefined || this.#statements.writableEnded) return;
-    this.#lines.setPrompt(this.#typed.length === 0 ? PROMPT : CONTINUED);
+    this.#lines.setPrompt(this.#isIdle ? PROMPT : CONTINUED);
     this.#lines.prompt();
   }
-}
-
-/** A transaction is passed on as a whole. */
-function isComplete(text: string): boolean {
-  return text.endsWith(';') && splitTransaction(text)?.ending !== 'missing';
-}
-
-/** The text without its comments, and with `x` for strings, quoted names and unfinished comments. */
-function skeleton(lines: readonly string[]): string {
-  return maskQuoted(lines.join('\n')).trim();
 }
 
 /** `HOLDFAST_QUERY_HISTORY` sets the path of the history; empty = no history. */

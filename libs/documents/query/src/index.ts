@@ -20,7 +20,7 @@ export {
 } from './bind/schema-catalog.ts';
 export { type ChangeOutline, outlineChange } from './change/change-outline.ts';
 export { EXPIRING_ROW } from './change/inserted-rows.ts';
-export { listUsedKeys } from './change/used-keys.ts';
+export { findChangedKeyspaces, listUsedKeys } from './change/used-keys.ts';
 export { planStatement } from './change/plan-statement.ts';
 export { ConditionCompiler } from './coordinator/condition-compiler.ts';
 export type { GlobalIndexes } from './coordinator/global-lookup.ts';

@@ -14,10 +14,13 @@ it.each([
   [{ 'create.sql': 'CREATE KEYSPACE a' }, 'create.sql: the name of a migration'],
   [{ '1_a.sql': 'CREATE KEYSPACE a', '01_b.sql': 'CREATE KEYSPACE b' }, 'have the same number'],
   [{ '1.sql': '-- nothing' }, 'has no statement'],
-  [{ '1.sql': 'CREATE KEYSPACE a;\n\nUPDATE a\n  SET n = 1' }, '1.sql:4: expected WHERE'],
-  [{ '1.sql': "CREATE KEYSPACE a;\nDELETE FROM a WHERE n = 'x" }, '1.sql:2: a string has no closing quote'],
+  [{ '1.sql': 'CREATE KEYSPACE a;\n\nUPDATE a\n  SET n = 1' }, '1.sql:4:12: expected WHERE'],
+  [
+    { '1.sql': "CREATE KEYSPACE a;\nDELETE FROM a WHERE n = 'x" },
+    '1.sql:2:25: a string has no closing quote',
+  ],
   [{ '1.sql': 'SELECT * FROM a' }, 'expected INSERT, UPDATE or DELETE'],
-  [{ '1.sql': 'DELETE FROM a WHERE n = $1' }, 'there is no parameter $1'],
+  [{ '1.sql': 'CREATE KEYSPACE a; UPDATE a SET n = = 1' }, '1.sql:1:37: expected a value'],
   [{ '1.sql': 'INSERT INTO a (_key, n) SELECT _key FROM b' }, '1 values for 2 columns'],
   [{ '1.sql': 'CREATE KEYSPACE a WITH (ttl = 1)' }, 'the settings are default_ttl_ms'],
   [{ '1.sql': "ALTER KEYSPACE a SET SCHEMA FROM 's.json'", 's.json': '{' }, 'not valid JSON'],
@@ -162,6 +165,18 @@ describe('after two migrations', () => {
     expect(() => pending(later)).toThrow('7.sql waits behind 5.sql and 6.sql');
     expect(pending(files, { to: 4 })).toEqual(['4.sql']);
     expect(pending(files, { onRequest: true })).toEqual(['4.sql', '5.sql', '6.sql']);
+  });
+
+  it('a statement that breaks a rule is refused, unless an earlier release has applied it', () => {
+    expect(() => pending({ ...FILES, '4.sql': 'DELETE FROM a WHERE n = $1' })).toThrow(
+      '4.sql:1:25: there is no parameter $1',
+    );
+    const files = { '1.sql': "UPDATE a SET day = DATE(at, 'CET') WHERE TRUE", '2.sql': 'DROP KEYSPACE a' };
+    // As 0.1.0 has written it.
+    const statements = [{ kind: 'change', keyspace: 'a', digest: 'iC3RqxBiyFQiTJdj', state: 'applied' }];
+    const old = { ...history, records: [{ ...records[0], statements }] } as History;
+    expect(planRun(parse(files), old, {}).map(({ file }) => file)).toEqual(['2.sql']);
+    expect(() => planRun(parse(files), { ...old, records: [] }, {})).toThrow(/1.sql:1:\d+: .*time zone/);
   });
 
   it('a gap is refused only by a run that would apply its file', () => {

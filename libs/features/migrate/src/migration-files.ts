@@ -1,12 +1,12 @@
 import type { MigrationFile } from '@holdfast/client';
 import { CostError } from '@holdfast/expression';
 import { base64Url, pureKernels, utf8 } from '@holdfast/io';
-import { parseIndexStatement, QueryError, tokenize } from '@holdfast/query';
+import { findChangedKeyspaces, parseIndexStatement, QueryError, tokenize } from '@holdfast/query';
 import { badRequest, HoldfastError } from '@holdfast/wire';
 import { checkChange } from './batches.ts';
 import { parseKeyspaceStatement } from './keyspace-statement.ts';
 import type { Action, Step } from './migration-step.ts';
-import { type Part, splitMigration } from './migration-text.ts';
+import { describeInFile, type Part, splitMigration } from './migration-text.ts';
 
 /** Most statements of one migration. Its record has a digest of each. */
 const STATEMENTS_MAX = 1000;
@@ -40,7 +40,7 @@ export interface Migration {
  * Parses the migrations among the files of a directory, and sorts them by their numbers.
  *
  * @throws HoldfastError `HF_BAD_REQUEST` for a name or a comment that is refused; `HF_QUERY_INVALID` with the file and the line of a
- * statement
+ * syntax error
  */
 export function readMigrations(files: readonly MigrationFile[]): readonly Migration[] {
   const steps = readMigrationsInSteps(files);
@@ -129,19 +129,22 @@ function* parseFile(
   return { steps, isOnRequest, bases };
 }
 
-function parseStep(file: string, { text, line }: Part, read: (path: string) => string): Step {
+function parseStep(file: string, { kind: _, ...statement }: Part, read: (path: string) => string): Step {
+  const { text } = statement;
   try {
     const action = parseAction(text, read);
-    return { text, line, action, digest: digest(text, action) };
+    return { ...statement, action, digest: digest(text, action) };
   } catch (error) {
     if (!(error instanceof QueryError || error instanceof CostError || error instanceof HoldfastError))
       throw error;
     const message = error instanceof HoldfastError ? (error.detail ?? error.info.title) : error.message;
-    // The parser counts the lines from the beginning of the statement.
-    const [, within = '1', reason = message] = /^line (\d+), column \d+: (.*)$/s.exec(message) ?? [];
-    throw new HoldfastError('HF_QUERY_INVALID', {
-      detail: `${file}:${line + Number(within) - 1}: ${reason}`,
+    const problem = new HoldfastError('HF_QUERY_INVALID', {
+      detail: describeInFile(file, statement, message),
     });
+    const keyspaces = findChangedKeyspaces(text);
+    if (keyspaces === undefined) throw problem;
+    const action = { kind: 'change', keyspace: keyspaces.target, sources: keyspaces.sources } as const;
+    return { ...statement, action, digest: digest(text, action), problem };
   }
 }
 

@@ -14,6 +14,7 @@ import type { MigrateOptions } from './migrate-options.ts';
 import type { MigrationClient } from './migration-client.ts';
 import type { Migration } from './migration-files.ts';
 import { overtakenError } from './migration-lock.ts';
+import { describeInFile } from './migration-text.ts';
 import { listEntries, refuseDoubts, toState } from './plan.ts';
 import type { History } from './records.ts';
 import { findRestored, type KnownKeyspaces, remember } from './restores.ts';
@@ -197,6 +198,7 @@ function locate(cause: HoldfastError, { migration, record }: Current, position: 
   const { code, outcome, retryable } = cause;
   const progress = record.statements.at(position)?.progress;
   const rows = progress === undefined ? '' : `; it has changed ${progress.changed} rows so far`;
-  const detail = `${migration.file}:${migration.steps[position].line}: ${cause.detail ?? cause.info.title}${rows}. The next run continues at this statement`;
+  const located = describeInFile(migration.file, migration.steps[position], cause.detail ?? cause.info.title);
+  const detail = `${located}${rows}. The next run continues at this statement`;
   return new HoldfastError(code, { detail, outcome, retryable, cause });
 }

@@ -1,3 +1,5 @@
+import type { Excerpt } from '@holdfast/query/script';
+import type { HoldfastError } from '@holdfast/wire';
 import type { KeyspaceStatement } from './keyspace-statement.ts';
 
 /** What a statement does, and to which keyspace. */
@@ -7,11 +9,10 @@ export type Action =
   | { readonly kind: 'change'; readonly keyspace: string; readonly sources: readonly string[] };
 
 /** One statement of a migration. */
-export interface Step {
-  readonly text: string;
-  /** The line of the file in which it begins, from 1. */
-  readonly line: number;
+export interface Step extends Excerpt {
   /** A digest of its tokens and its schema, so that comments and layout can change. */
   readonly digest: string;
   readonly action: Action;
+  /** Why it cannot run. The release that has applied it can have had other rules, so this matters only while it is due. */
+  readonly problem?: HoldfastError | undefined;
 }

@@ -1,16 +1,13 @@
 /** The text of one migration: its statements, and the comments that have a meaning. */
 import { QUERY_CHARS_MAX } from '@holdfast/query';
+import { type Excerpt, locateError, ScriptSplitter } from '@holdfast/query/script';
 import { badRequest, type HoldfastError } from '@holdfast/wire';
 
-/** A statement without its semicolon, or a directive with its whole comment. `line` counts from 1. */
-export interface Part {
+/** A statement without its semicolon, or a directive with its whole comment. */
+export interface Part extends Excerpt {
   readonly kind: 'statement' | 'on-request' | 'todo' | 'base';
-  readonly text: string;
-  readonly line: number;
 }
 
-/** A comment, a string, a quoted name, or other characters of a statement. One that has no end is left to the parser. */
-const PIECE = /--([^\r\n]*)|\/\*([\s\S]*?)\*\/|\/\*[\s\S]*|'[^']*'?|"[^"]*"?|[^\s;'"/-]+|\S/g;
 const DIRECTIVE = /^holdfast:(?:(on-request)$|(todo)\b)/i;
 const BASE = /^based-on: \S+ (?:none|[0-9a-f]{12})$/;
 const DBMATE_MARKER = /^migrate:(up|down)(?:\s+transaction:false)?$/;
@@ -31,59 +28,46 @@ const COMMENT_CHARS_MAX = 200;
  * @throws HoldfastError `HF_BAD_REQUEST` with the line of a comment that is refused, or of a statement that is too long
  */
 export function* splitMigration(file: string, source: string): Generator<Part | undefined, void, undefined> {
-  let [line, counted] = [1, 0];
-  const findLine = (at: number): number => {
-    for (; counted < at; counted++) if (source[counted] === '\n') line++;
-    return line;
-  };
-  const refuse = (at: number, reason: string): HoldfastError =>
-    badRequest(`${file}:${findLine(at)}: ${reason}`);
-  /** The extent of the statement that has begun. */
-  let open: { readonly start: number; readonly line: number; end: number } | undefined;
-  const close = (): Part | undefined => {
-    const statement = open;
-    open = undefined;
-    return (
-      statement && {
-        kind: 'statement',
-        text: source.slice(statement.start, statement.end),
-        line: statement.line,
-      }
-    );
-  };
+  const splitter = new ScriptSplitter(source, undefined, QUERY_CHARS_MAX);
   let [hasStatement, hasSections] = [false, false];
-  const pieces = new RegExp(PIECE);
-  for (let piece; (piece = pieces.exec(source)) !== null;) {
-    const { index: at } = piece;
-    const comment = piece.at(1) ?? piece.at(2);
-    if (piece[0] === ';') {
-      yield close();
-    } else if (comment === undefined) {
+  for (let part = splitter.next(); part !== undefined; part = splitter.next()) {
+    const { line } = part;
+    const refuse = (reason: string): HoldfastError => badRequest(`${file}:${line}: ${reason}`);
+    if (part.kind === 'statement') {
+      if (part.text.length > QUERY_CHARS_MAX)
+        throw refuse(`a statement has at most ${QUERY_CHARS_MAX} characters`);
       hasStatement = true;
-      open ??= { start: at, line: findLine(at), end: at };
-      open.end = pieces.lastIndex;
-      if (open.end - open.start > QUERY_CHARS_MAX)
-        throw badRequest(`${file}:${open.line}: a statement has at most ${QUERY_CHARS_MAX} characters`);
-    } else {
-      const text = comment
-        .replace(/^[\s=*#-]+/, '')
-        .slice(0, COMMENT_CHARS_MAX)
-        .trimEnd();
-      const section = piece.at(1) === undefined ? undefined : DBMATE_MARKER.exec(text)?.[1];
-      if (section === undefined) {
-        const kind = classify(text, (reason) => refuse(at, reason));
-        yield kind && { kind, text, line: findLine(at) };
-        continue;
-      }
-      if (section === 'up' && hasStatement && !hasSections)
-        throw refuse(at, 'statements come before "-- migrate:up": move them below it');
-      hasSections = true;
-      yield close();
-      // A down section can have the SQL of any dialect, so only its lines are examined.
-      if (section === 'down') pieces.lastIndex = findUpSection(source, pieces.lastIndex);
+      yield part;
+      continue;
     }
+    const isLine = part.text.startsWith('--');
+    const text = part.text
+      .slice(2, isLine ? undefined : -2)
+      .replace(/^[\s=*#-]+/, '')
+      .slice(0, COMMENT_CHARS_MAX)
+      .trimEnd();
+    const section = isLine ? DBMATE_MARKER.exec(text)?.[1] : undefined;
+    if (section === undefined) {
+      const kind = classify(text, refuse);
+      yield kind && { ...part, kind, text };
+      continue;
+    }
+    const end = part.at + part.text.length;
+    // A down section can have the SQL of any dialect, so only its lines are examined.
+    const unended = splitter.skipTo(section === 'down' ? findUpSection(source, end) : end);
+    if (section === 'up' && (hasStatement || unended !== undefined) && !hasSections)
+      throw refuse('statements come before "-- migrate:up": move them below it');
+    hasSections = true;
+    yield unended;
   }
-  yield close();
+}
+
+/** An error of a statement, with its file and its line, and with its column if it has a position. */
+export function describeInFile(file: string, statement: Excerpt, message: string): string {
+  const located = locateError(message, statement);
+  return located === undefined
+    ? `${file}:${statement.line}: ${message}`
+    : `${file}:${located.line}:${located.column}: ${located.reason}`;
 }
 
 function classify(comment: string, refuse: (reason: string) => Error): Part['kind'] | undefined {

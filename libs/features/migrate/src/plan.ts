@@ -1,7 +1,7 @@
 import { type ApplyMigrationsOptions, type MigrationState, RECORDS_FILE } from '@holdfast/client';
 import { badRequest, HoldfastError } from '@holdfast/wire';
 import { checkBases } from './base-schemas.ts';
-import { checkFiles, listUsedKeyspaces, type MigrationRecord } from './history.ts';
+import { checkFiles, countApplied, listUsedKeyspaces, type MigrationRecord } from './history.ts';
 import type { Migration } from './migration-files.ts';
 import { formatList } from './name-list.ts';
 import type { History } from './records.ts';
@@ -65,7 +65,7 @@ export function toState(
  * The state of each file, and of each record without a file. A file that is in doubt can have been corrected already, so the files
  * are compared with the records only if none is.
  *
- * @throws HoldfastError as {@link checkFiles}, {@link checkBases} and {@link refuseUseOfRecords}
+ * @throws HoldfastError as {@link checkFiles}, {@link refuseInvalidStatements}, {@link checkBases} and {@link refuseUseOfRecords}
  */
 export function listStates(
   migrations: readonly Migration[],
@@ -76,6 +76,7 @@ export function listStates(
   const states = listEntries(migrations, history).map(({ state }) => state);
   if (states.some(({ state }) => state === 'in_doubt')) return states;
   checkFiles(migrations, history.records, acceptEdit);
+  refuseInvalidStatements(migrations, history.records);
   checkBases(migrations, history.records);
   return states;
 }
@@ -114,6 +115,16 @@ export function planRun(
       throw badRequest(`${file}:${todo.line}: complete the migration, and remove this comment: ${todo.text}`);
   }
   return due;
+}
+
+/** @throws HoldfastError `HF_QUERY_INVALID` for the first invalid statement that has not been applied */
+function refuseInvalidStatements(
+  migrations: readonly Migration[],
+  records: readonly MigrationRecord[],
+): void {
+  const applied = new Map(records.map((record) => [record.version, countApplied(record)]));
+  for (const { version, steps } of migrations)
+    for (const { problem } of steps.slice(applied.get(version))) if (problem !== undefined) throw problem;
 }
 
 /** A keyspace that the files create can have their effects without a claim, if its rows were imported, or 0.1.0 has migrated it. */

@@ -1,5 +1,11 @@
 import type { PlanStep } from '@holdfast/client';
-import { maskQuoted, splitTransaction } from '@holdfast/query/transaction-block';
+import {
+  locateError,
+  locateListError,
+  readTransaction,
+  splitScript,
+  type TransactionBlock,
+} from '@holdfast/query/script';
 
 /** Steps that read every row, and are the most frequent reason for slow queries. */
 const EXPENSIVE: ReadonlySet<string> = new Set(['full scan', 'sort']);
@@ -15,8 +21,12 @@ export function longestMs({ actual, from = [] }: PlanStep): number {
 
 /** The first word of a statement after its comments, in upper case. */
 export function readVerb(statement: string): string {
-  const comments = /^(?:\s+|--[^\r\n]*|\/\*[\s\S]*?\*\/)*/.exec(statement)?.[0] ?? '';
-  return /^[a-z]*/i.exec(statement.slice(comments.length))?.[0].toUpperCase() ?? '';
+  return /^[a-z]*/i.exec(splitScript(statement).at(0)?.text ?? '')?.[0].toUpperCase() ?? '';
+}
+
+/** Undefined unless the text begins a transaction. */
+export function splitTransaction(text: string): TransactionBlock | undefined {
+  return readTransaction(splitScript(text));
 }
 
 export function changesRows(statement: string): boolean {
@@ -25,7 +35,7 @@ export function changesRows(statement: string): boolean {
 
 /** Whether the statement changes rows or indexes. */
 export function changesData(statement: string): boolean {
-  if (splitTransaction(statement)?.statements.some(changesRows) === true) return true;
+  if (splitTransaction(statement)?.statements.some(({ text }) => changesRows(text)) === true) return true;
   return changesRows(statement) || ['CREATE', 'DROP'].includes(readVerb(statement));
 }
 
@@ -41,40 +51,17 @@ export function explained(statement: string): string {
  * @param sent the text that the server has seen, which ends with `written`
  * @returns `at` in UTF-16 code units; absent if the message has no position
  */
-export function locateError(
+export function locateInEditor(
   message: string,
   sent: string,
   written: string,
 ): { readonly message: string; readonly at?: number } {
-  const found = /\bline (\d+), column (\d+)(?=:)/.exec(message);
-  if (found === null) return { message };
-  const [line, column] = [Number(found[1]), Number(found[2])];
-  const lines = sent.split('\n').slice(0, line);
-  // The server counts code points.
-  const before = Array.from(lines.pop() ?? '').slice(0, column - 1);
+  const block = splitTransaction(written);
+  if (block?.problem !== undefined) return { message, at: block.problem.at };
   const added = sent.length - written.length;
-  const at = Math.max(0, [...lines, before.join('')].join('\n').length - added);
-  const shown = `line ${line}, column ${line === 1 ? Math.max(1, column - added) : column}`;
-  return { message: message.replace(found[0], shown), at };
-}
-
-/**
- * Like {@link locateError}, for the text of a transaction. The server names a statement by its index, and counts lines within it.
- * Without a position, the error is at the beginning of that statement.
- */
-export function locateTransactionError(message: string, written: string): ReturnType<typeof locateError> {
-  const found = /\bstatements\.(\d+): (line \d+, column \d+: )?/.exec(message);
-  const statements = splitTransaction(written)?.statements ?? [];
-  const index = Number(found?.[1]);
-  if (found === null || !(index < statements.length)) return { message };
-  const masked = maskQuoted(written);
-  let [start, end] = [0, masked.indexOf(';')];
-  for (const statement of statements.slice(0, index + 1)) {
-    start = masked.indexOf(maskQuoted(statement), end);
-    end = start + statement.length;
-  }
-  const at = start + (locateError(found[0], statements[index], statements[index]).at ?? 0);
-  const lines = written.slice(0, at).split('\n');
-  const column = Array.from(lines.at(-1) ?? '').length + 1;
-  return { message: message.replace(found[0], `line ${lines.length}, column ${column}: `), at };
+  const located =
+    block === undefined
+      ? locateError(message, { text: sent, at: -added, line: 1, column: 1 - added })
+      : locateListError(message, block.statements);
+  return located === undefined ? { message } : { message: located.message, at: Math.max(0, located.at) };
 }

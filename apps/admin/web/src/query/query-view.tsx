@@ -1,8 +1,4 @@
-import {
-  splitTransaction,
-  TRANSACTION_SYNTAX,
-  type TransactionBlock,
-} from '@holdfast/query/transaction-block';
+import type { TransactionBlock } from '@holdfast/query/script';
 import { effect, signal, useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
 import { toCurl } from '../api/action.ts';
@@ -27,9 +23,9 @@ import {
   changesData,
   changesRows,
   explained,
-  locateError,
-  locateTransactionError,
+  locateInEditor,
   readVerb,
+  splitTransaction,
 } from './plan-step.ts';
 import { toCsv, toGrid, toJson } from './result-grid.ts';
 import { type Result, ResultPanel, type StatementResult } from './result-panel.tsx';
@@ -130,10 +126,11 @@ async function continueChange(shown: Result, stopped: AbortSignal): Promise<void
 
 async function runTransaction(
   statement: string,
-  { ending, statements: listed }: TransactionBlock,
+  { statements, isRolledBack, problem }: TransactionBlock,
 ): Promise<void> {
-  if (ending === 'rollback') throw new Error('Nothing was run, because the transaction is rolled back');
-  if (ending !== 'commit') throw new Error(`Nothing was run: ${TRANSACTION_SYNTAX}`);
+  if (isRolledBack) throw new Error('Nothing was run, because the transaction is rolled back');
+  if (problem !== undefined) throw new Error(`Nothing was run: ${problem.message}`);
+  const listed = statements.map(({ text }) => text);
   const startedMs = performance.now();
   const pages = listed.length === 0 ? [] : await fetchList(listed, once());
   const parts = pages.map((page, i) => ({ ...page, statement: listed[i] }));
@@ -141,7 +138,7 @@ async function runTransaction(
 }
 
 function toShellLines(query: string): ShellLines {
-  const statements = splitTransaction(query)?.statements.map((one) => ({ query: one }));
+  const statements = splitTransaction(query)?.statements.map(({ text }) => ({ query: text }));
   const [route, body] = statements === undefined ? ['query', { query }] : ['statements', { statements }];
   return {
     curl: toCurl({ method: 'POST', path: `v1/gateway/${route}`, body }),
@@ -177,9 +174,7 @@ export function QueryView() {
       const message =
         describeError(error) + (outcome?.[mayHaveApplied(error) ? 'unknown' : 'notApplied'] ?? '');
       if (isChange) problem.value = message;
-      const located = isTransaction
-        ? locateTransactionError(message, statement)
-        : locateError(message, sent ?? statement, statement);
+      const located = locateInEditor(message, sent ?? statement, statement);
       if (isChange || !aborted.aborted) failure.value = { ...located, of: statement };
     }
     running.value = undefined;

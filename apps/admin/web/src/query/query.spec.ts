@@ -1,12 +1,5 @@
 import { expect, it } from 'vitest';
-import {
-  changesData,
-  changesRows,
-  explained,
-  locateError,
-  locateTransactionError,
-  longestMs,
-} from './plan-step.ts';
+import { changesData, changesRows, explained, locateInEditor, longestMs } from './plan-step.ts';
 import { keyspacesIn, sqlName } from './sql-names.ts';
 
 it('recognizes statements that change rows', () => {
@@ -42,28 +35,30 @@ it('treats a transaction as a change if it commits one', () => {
 
 it('finds the position of an error in a transaction, also in a repeated statement', () => {
   const written = 'BEGIN; SELECT ?; -- SELECT ?\n  SELECT ?; COMMIT';
-  expect(locateTransactionError('Invalid: statements.1: line 1, column 8: no', written)).toEqual({
+  expect(locateInEditor('Invalid: statements.1: line 1, column 8: no', written, written)).toEqual({
     message: 'Invalid: line 2, column 10: no',
     at: written.lastIndexOf('?'),
   });
-  expect(locateTransactionError('statements.0: no', written)).toEqual({
+  expect(locateInEditor('statements.0: no', written, written)).toEqual({
     message: 'line 1, column 8: no',
     at: 7,
   });
-  expect(locateTransactionError('no leader', written)).toEqual({ message: 'no leader' });
+  expect(locateInEditor('no leader', written, written)).toEqual({ message: 'no leader' });
+  const stray = "BEGIN; SELECT 'it's'; COMMIT";
+  expect(locateInEditor('no', stray, stray).at).toBe(stray.indexOf("'"));
 });
 
 it('finds the position of an error in the text of the editor', () => {
   const written = "SELECT '😀', ?\nFROM ?";
-  expect(locateError('line 1, column 13: no', written, written).at).toBe(written.indexOf('?'));
-  expect(locateError('line 1, column 21: no', `EXPLAIN ${written}`, written)).toEqual({
+  expect(locateInEditor('line 1, column 13: no', written, written).at).toBe(written.indexOf('?'));
+  expect(locateInEditor('line 1, column 21: no', `EXPLAIN ${written}`, written)).toEqual({
     message: 'line 1, column 13: no',
     at: written.indexOf('?'),
   });
-  expect(locateError('line 2, column 6: no', `EXPLAIN ${written}`, written).at).toBe(
+  expect(locateInEditor('line 2, column 6: no', `EXPLAIN ${written}`, written).at).toBe(
     written.lastIndexOf('?'),
   );
-  expect(locateError('The keyspace does not exist', written, written).at).toBeUndefined();
+  expect(locateInEditor('The keyspace does not exist', written, written).at).toBeUndefined();
 });
 
 it('finds the keyspaces of an unfinished statement, with their aliases', () => {

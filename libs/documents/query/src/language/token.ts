@@ -10,14 +10,24 @@ export interface Token {
   readonly at: number;
 }
 
-const SPACE = /(?:\s+|--[^\r\n]*|\/\*[\s\S]*?\*\/)*/y;
-const PATTERNS: readonly (readonly [TokenKind, RegExp])[] = [
+/** A token, a comment, or `invalid` text. That reaches to the end if a comment, a string or a name is not closed. */
+export interface Lexeme {
+  readonly kind: TokenKind | 'comment' | 'invalid';
+  readonly at: number;
+  readonly end: number;
+}
+
+const SPACE = /\s*/y;
+const PATTERNS: readonly (readonly [Lexeme['kind'], RegExp])[] = [
   ['word', /[\p{L}_][\p{L}\p{N}_]*/uy],
   ['number', /(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?(?![\p{L}\p{N}_])/uy],
-  ['string', /'(?:[^']|'')*'/y],
-  ['name', /"(?:[^"]|"")+"/y],
+  ['string', /'[^']*(?:''[^']*)*'/y],
+  ['name', /"(?!"(?!"))[^"]*(?:""[^"]*)*"/y],
   ['parameter', /\$[1-9]\d*/y],
+  ['comment', /--[^\r\n]*|\/\*[^]*?\*\//y],
+  ['invalid', /\/\*[^]*/y],
   ['symbol', /::|<>|!=|<=|>=|\|\||[-+*/%=<>(),.[\]{}:;]/y],
+  ['invalid', /""|['"][^]*|\p{N}+|[^]/uy],
 ];
 
 /** Probable intentions behind characters that begin no token. */
@@ -33,32 +43,39 @@ const HINTS: readonly (readonly [characters: string, hint: string])[] = [
 /** @throws QueryError at the first character that begins no token */
 export function tokenize(text: string): readonly Token[] {
   const tokens: Token[] = [];
-  let at = 0;
-  for (;;) {
-    SPACE.lastIndex = at;
-    SPACE.exec(text);
-    at = SPACE.lastIndex;
-    if (text.startsWith('/*', at)) throw new QueryError(text, at, 'a comment has no end');
-    if (at === text.length) {
-      tokens.push({ kind: 'end', text: '', at });
-      return tokens;
-    }
-    const token = tokenAt(text, at);
-    tokens.push(token.token);
-    at = token.end;
+  for (let from = 0; tokens.at(-1)?.kind !== 'end';) {
+    const { kind, at, end } = readLexeme(text, from);
+    if (kind === 'invalid') throw refuse(text, at, tokens);
+    if (kind !== 'comment') tokens.push({ kind, text: describeToken(kind, text.slice(at, end)), at });
+    from = end;
   }
+  return tokens;
 }
 
-function tokenAt(text: string, at: number): { readonly token: Token; readonly end: number } {
+/** What follows the white space at an index. */
+export function readLexeme(text: string, from: number): Lexeme {
+  SPACE.lastIndex = from;
+  SPACE.test(text);
+  const at = SPACE.lastIndex;
   for (const [kind, pattern] of PATTERNS) {
     pattern.lastIndex = at;
-    const found = pattern.exec(text)?.[0];
-    if (found !== undefined)
-      return { token: { kind, text: describeToken(kind, found), at }, end: pattern.lastIndex };
+    if (pattern.test(text)) return { kind, at, end: pattern.lastIndex };
   }
+  return { kind: 'end', at, end: at };
+}
+
+/** @param before the tokens before the invalid text */
+function refuse(text: string, at: number, before: readonly Token[]): QueryError {
+  if (text.startsWith('/*', at)) return new QueryError(text, at, 'a comment has no end');
   const character = String.fromCodePoint(text.codePointAt(at) ?? 0);
   const hint = HINTS.find(([characters]) => characters.includes(character))?.[1];
-  throw new QueryError(text, at, hint ?? `${JSON.stringify(character)} is unexpected`);
+  // After a stray quote, the others pair up wrongly, and only the last one is left over. Such a pair touches a word, or spans lines.
+  const isMispaired = (token: Token): boolean =>
+    text[token.at] === character &&
+    (token.kind === 'string' || token.kind === 'name') &&
+    (token.text.includes('\n') || /[\p{L}\p{N}_]/u.test(text[readLexeme(text, token.at).end]));
+  const stray = text.startsWith('""', at) ? undefined : before.find(isMispaired);
+  return new QueryError(text, stray?.at ?? at, hint ?? `${JSON.stringify(character)} is unexpected`);
 }
 
 function describeToken(kind: TokenKind, written: string): string {

@@ -353,8 +353,8 @@ spec:
               value: "/etc/holdfast/auth/metrics-token"
             - name: HOLDFAST_NODE_HTTP_PORT
               value: "7721"
-            - name: HOLDFAST_ROOT_KEY_FILE
-              value: "/etc/holdfast/auth/root-key"
+            - name: HOLDFAST_ROOT_KEY_SHA256_FILE
+              value: "/etc/holdfast/auth/root-key-sha256"
             - name: HOLDFAST_SEEDS
               value: "holdfast-nodes.holdfast.svc:7711"
             - name: HOLDFAST_TLS_CA_FILE
@@ -410,8 +410,8 @@ spec:
         - name: auth
           secret:
             items:
-            - key: root-key
-              path: root-key
+            - key: root-key-sha256
+              path: root-key-sha256
             - key: client-token
               path: client-token
             - key: metrics-token
@@ -510,8 +510,8 @@ spec:
               value: "0.0.0.0"
             - name: HOLDFAST_METRICS_TOKEN_FILE
               value: "/etc/holdfast/auth/metrics-token"
-            - name: HOLDFAST_ROOT_KEY_FILE
-              value: "/etc/holdfast/auth/root-key"
+            - name: HOLDFAST_ROOT_KEY_SHA256_FILE
+              value: "/etc/holdfast/auth/root-key-sha256"
             - name: HOLDFAST_SEEDS
               value: "holdfast-nodes.holdfast.svc:7711"
             - name: HOLDFAST_TLS_CA_FILE
@@ -573,8 +573,8 @@ spec:
         - name: auth
           secret:
             items:
-            - key: root-key
-              path: root-key
+            - key: root-key-sha256
+              path: root-key-sha256
             - key: client-token
               path: client-token
             - key: metrics-token

@@ -20,8 +20,8 @@ image:
   pullSecrets: []
 
 auth:
-  # A Secret with root-key, node-token, client-token, metrics-token and wrapping-key. Default: created at the installation
-  # with random values, and kept. With `helm template`, create it yourself: infra/kubernetes/README.md.
+  # A Secret with root-key, root-key-sha256, node-token, client-token, metrics-token and wrapping-key. Default: created at the
+  # installation with random values, and kept. With `helm template`, create it yourself: infra/kubernetes/README.md.
   existingSecret: ''
 
 tls:

@@ -1,6 +1,6 @@
 import { spawnSync } from 'node:child_process';
-import { X509Certificate } from 'node:crypto';
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { hash, X509Certificate } from 'node:crypto';
+import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { readSettings, unknownVariables, variableName } from '@holdfast/service';
@@ -199,6 +199,17 @@ describe('the chart', skipIf(!has('helm'), 'needs helm'), () => {
       expect(readSettings(admin, mountPod(objects, 'Deployment hf-admin')).env).toBe('production');
     },
   );
+
+  it('gives the processes the digest of the root key, and not the key', () => {
+    const objects = objectsOf();
+    const { data } = parse(objects.get('Secret hf-auth') ?? '') as { data: Record<string, string> };
+    const key = Buffer.from(data['root-key'], 'base64').toString();
+    for (const workload of ['Deployment hf-gateway', 'Deployment hf-admin']) {
+      const file = mountPod(objects, workload)['HOLDFAST_ROOT_KEY_SHA256_FILE'];
+      expect(readFileSync(file, 'utf8')).toBe(hash('sha256', key));
+      expect(readdirSync(dirname(file))).not.toContain('root-key');
+    }
+  });
 
   it('issues certificates for the addresses that the processes use, if cert-manager is absent', () => {
     const objects = objectsOf();

@@ -53,7 +53,7 @@ NODE_OPTIONS: --max-old-space-size={{ div (mul (include "holdfast.memoryMiB" .re
 {{/* Settings of the apps in front of the data nodes. */}}
 {{- define "holdfast.appEnv" -}}
 HOLDFAST_HTTP_HOST: {{ .root.Values.listenHost | quote }}
-HOLDFAST_ROOT_KEY_FILE: /etc/holdfast/auth/root-key
+HOLDFAST_ROOT_KEY_SHA256_FILE: /etc/holdfast/auth/root-key-sha256
 {{- if eq .component "gateway" }}
 HOLDFAST_WRAPPING_KEY_FILE: /etc/holdfast/auth/wrapping-key
 {{- end }}
@@ -109,7 +109,7 @@ readinessProbe:
 auth:
   secretName: {{ include "holdfast.authSecret" .root }}
   items:
-    {{- range compact (list ($isNode | ternary "node-token" "root-key") "client-token" ($values.monitoring.requireToken | ternary "metrics-token" "") (eq .component "gateway" | ternary "wrapping-key" "")) }}
+    {{- range compact (list ($isNode | ternary "node-token" "root-key-sha256") "client-token" ($values.monitoring.requireToken | ternary "metrics-token" "") (eq .component "gateway" | ternary "wrapping-key" "")) }}
     - { key: {{ . }}, path: {{ . }} }
     {{- end }}
 {{- if ne $values.tls.from "none" }}

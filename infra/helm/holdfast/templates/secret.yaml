@@ -11,7 +11,15 @@ metadata:
     helm.sh/resource-policy: keep
 type: Opaque
 data:
-  {{- range list "root-key" "node-token" "client-token" "metrics-token" }}
+  {{- $rootKeys := index $data "root-key" | default (randAlphaNum 48 | b64enc) }}
+  {{- $digests := list }}
+  {{- range regexFindAll "\\S+" (b64dec $rootKeys) -1 }}
+  {{- $digests = append $digests (sha256sum .) }}
+  {{- end }}
+  root-key: {{ $rootKeys }}
+  # Gateways and the admin app get only this.
+  root-key-sha256: {{ join "\n" $digests | b64enc }}
+  {{- range list "node-token" "client-token" "metrics-token" }}
   {{ . }}: {{ index $data . | default (randAlphaNum 48 | b64enc) }}
   {{- end }}
   wrapping-key: {{ index $data "wrapping-key" | default (randAlphaNum 48 | sha256sum | b64enc) }}

@@ -1,7 +1,9 @@
 /* oxlint-disable unicorn/no-thenable -- a member of transactions */
 /** Work is charged when it is done, whichever route has caused it and however its request ends (ADR 0144). */
 import type { DirectClient } from '@holdfast/client/direct';
+import { HoldfastError, OpKind } from '@holdfast/wire';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
+import { Engine } from '../../../libs/clients/client/src/tcp/engine/engine.ts';
 import { Budget } from '../../../libs/server/access/src/usage/budget.ts';
 import { connectSdk, defineTable } from '../../framework/dynamodb-sdk.ts';
 import { Http, parseBody } from '../../framework/http.ts';
@@ -112,6 +114,36 @@ describe('the rows that a statement reads', () => {
   });
 });
 
+describe('a request for a page that times out', () => {
+  /** The charge of a statement whose only range never responds. */
+  async function measureTimeout(deadlineMs: number): Promise<number> {
+    const submit = Reflect.get(Engine.prototype, 'submit');
+    using stalled = vi.spyOn(Engine.prototype, 'submit');
+    let pages = 0;
+    stalled.mockImplementation(function (this: Engine, operation, sink, tag) {
+      if (operation.kind !== OpKind.query) return submit.call(this, operation, sink, tag);
+      pages++;
+      // The deadline of the page is what remains of that of the request, which depends on the load of the machine.
+      Object.assign(operation, { deadlineMs });
+      queueMicrotask(() => sink.failed(new HoldfastError('HF_TIMEOUT'), tag));
+      return undefined;
+    });
+    const json = { query: `SELECT n FROM "k-rows" WHERE _key < '2' AND n + 1 = 0` };
+    const { text, charge } = await measure('spendOperations', writer, { path: '/v1/query', json });
+    expect([text, pages]).toEqual([expect.stringContaining('HF_TIMEOUT'), 1]);
+    return charge;
+  }
+
+  it('is charged for the rows that the range can have read until a short deadline', async () => {
+    expect(await measureTimeout(100)).toBeCloseTo(20, 0);
+    expect(await measureTimeout(400)).toBeCloseTo(80, 0);
+  });
+
+  it('is not charged for rows if it had the time for a full page, and so has waited for the cluster', async () => {
+    expect(await measureTimeout(5000)).toBeLessThan(1);
+  });
+});
+
 describe('the record of an idempotency key', () => {
   const get = { op: 'get', keyspace: 'k', key: 'large' };
   const select = { query: `SELECT text FROM k WHERE _key = 'large'` };
@@ -168,6 +200,23 @@ describe('the record of an idempotency key', () => {
     const request = withKey(RECORDED[name], `writer ${name}`);
     expect((await measure('spendWritten', writer, request)).charge / BYTES).toBeCloseTo(1, 1);
     expect((await measure('spendWritten', writer, request)).charge).toBe(0);
+  });
+
+  it('of a list that a schema refuses is charged once, without the refused row', async () => {
+    await db.keyspaces.create('k-strict');
+    await db.schemas.set('k-strict', { required: ['n'] });
+    const insert = {
+      query: `INSERT INTO "k-strict" (_key, text) VALUES ('a', $1)`,
+      parameters: ['x'.repeat(BYTES)],
+    };
+    const request = withKey({ path: '/v1/statements', json: { statements: [insert] } }, 'refused');
+    const first = await measure('spendWritten', writer, request);
+    expect(first.text).toContain('HF_SCHEMA_VIOLATION');
+    expect(first.charge).toBeGreaterThan(0);
+    expect(first.charge).toBeLessThan(BYTES / 10);
+    await db.schemas.delete('k-strict');
+    const repeated = await measure('spendWritten', writer, request);
+    expect(repeated).toEqual({ text: expect.stringContaining('HF_SCHEMA_VIOLATION'), charge: 0 });
   });
 
   it.each<[string, Request]>([

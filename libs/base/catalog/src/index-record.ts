@@ -30,6 +30,11 @@ export interface IndexRecord {
   readonly claims?: number | undefined;
   /** Its claims are its entries, and several rows can have the same values. */
   readonly isGlobal?: true | undefined;
+  /**
+   * Unique: its build fails at JSON that is stored without its media type. Indexes of 0.1.0 lack it, so that they stay in force through
+   * restores and recoveries.
+   */
+  readonly checksTypes?: true | undefined;
   /** With `claims`: complete in every range, so it cannot fail any more. */
   readonly isBuilt?: boolean | undefined;
   /**
@@ -85,6 +90,7 @@ export function decodeIndexRecord(bytes: Uint8Array): IndexRecord | undefined {
     reason,
     ...(isId(claims) && { claims }),
     ...(isGlobal === true && { isGlobal }),
+    ...(json?.checksTypes === true && { checksTypes: true }),
     ...(isBuilt === true && { isBuilt }),
     ...(isId(replaces?.id) && { replaces }),
   };
@@ -101,6 +107,7 @@ export type IndexRequest =
       /** See {@link IndexRecord.claims}. */
       readonly claims?: number | undefined;
       readonly isGlobal?: true | undefined;
+      readonly checksTypes?: true | undefined;
     }
   | { readonly do: 'drop'; readonly id: number };
 
@@ -111,7 +118,7 @@ export function encodeIndexRequest(request: IndexRequest): Uint8Array {
 /** Undefined when the bytes are not a request. */
 export function decodeIndexRequest(bytes: Uint8Array): IndexRequest | undefined {
   const json = decodeJsonObject(bytes) as { readonly [name: string]: unknown } | undefined;
-  const { do: kind, id, name, compiled, claims, isGlobal } = json ?? {};
+  const { do: kind, id, name, compiled, claims, isGlobal, checksTypes } = json ?? {};
   if (!isId(id)) return undefined;
   if (kind === 'drop') return { do: kind, id };
   if (kind !== 'define' || typeof name !== 'string' || !isIndexName(name)) return undefined;
@@ -122,6 +129,7 @@ export function decodeIndexRequest(bytes: Uint8Array): IndexRequest | undefined 
     compiled,
     ...(isId(claims) && { claims }),
     ...(isGlobal === true && { isGlobal }),
+    ...(checksTypes === true && { checksTypes }),
   };
 }
 

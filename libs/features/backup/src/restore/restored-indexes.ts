@@ -20,6 +20,8 @@ export interface IndexDefinition extends Pick<IndexInfo, 'name' | 'fields' | 'wh
    * restorable all the same.
    */
   readonly mustSucceed: boolean;
+  /** See {@link IndexRecord.checksTypes}. */
+  readonly checksTypes: boolean;
 }
 
 /** Such an index is built after the rows, because they are restored in blocks, without their claims. */
@@ -34,7 +36,7 @@ export function backedUpIndexes(
 ): readonly IndexDefinition[] {
   return records
     .filter((record) => record.keyspace === keyspace)
-    .map(({ name, fields, where, claims, isGlobal = false, state }) => ({
+    .map(({ name, fields, where, claims, isGlobal = false, checksTypes = false, state }) => ({
       name,
       fields: fields.map((field) => ({
         path: field.slice(1),
@@ -44,6 +46,7 @@ export function backedUpIndexes(
       unique: claims !== undefined && !isGlobal,
       global: isGlobal,
       mustSucceed: (claims === undefined || isGlobal) && state !== 'failed',
+      checksTypes,
     }));
 }
 
@@ -62,6 +65,7 @@ export async function currentIndexes(
       unique,
       global,
       mustSucceed: state !== 'failed',
+      checksTypes: state !== 'ready',
     }));
 }
 
@@ -72,14 +76,20 @@ export async function buildIndexes(
   indexes: readonly IndexDefinition[],
   { signal, onWarning }: Pick<TaskOptions, 'signal' | 'onWarning'>,
 ): Promise<void> {
-  for (const { name, fields, where, unique, global } of indexes) {
+  for (const { name, fields, where, unique, global, checksTypes } of indexes) {
     try {
-      await world.client.indexAdmin.createStaged(owner.schema, owner.id as KeyspaceId, name, fields, {
-        unique,
-        global,
-        where,
-        signal,
-      });
+      await world.client.indexAdmin.createStaged(
+        { schema: owner.schema, checksTypes },
+        owner.id as KeyspaceId,
+        name,
+        fields,
+        {
+          unique,
+          global,
+          where,
+          signal,
+        },
+      );
     } catch (error) {
       // A gateway, which completes changes of indexes, has been faster.
       if (!(error instanceof HoldfastError) || error.code !== 'HF_CONFLICT') throw error;

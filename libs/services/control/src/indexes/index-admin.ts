@@ -104,13 +104,14 @@ export class IndexAdmin implements DirectIndexes {
     return retryOnChange(() => this.#ensure(...wanted));
   }
 
-  /** As {@link create}, for a staging keyspace that gets this schema, or none, only after its indexes. @param schema JSON text */
+  /** As {@link create}, for a staging keyspace that gets this schema, or none, only after its indexes. */
   async createStaged(
-    schema: string | undefined,
+    /** `schema` is JSON text. For `checksTypes`, see {@link IndexRecord}. */
+    { schema, checksTypes }: { readonly schema: string | undefined; readonly checksTypes: boolean },
     ...[keyspace, name, fields, options]: Parameters<DirectIndexes['create']>
   ): Promise<void> {
     const future = toKeyspaceSchema(schema === undefined ? undefined : createDefinition(schema), false);
-    await retryOnChange(() => this.#ensure(keyspace, name, fields, options, future));
+    await retryOnChange(() => this.#ensure(keyspace, name, fields, options, future, checksTypes));
   }
 
   async #ensure(
@@ -119,6 +120,7 @@ export class IndexAdmin implements DirectIndexes {
     fields: readonly IndexFieldOption[],
     { unique = false, global = false, where, ...options }: NewIndexOptions = {},
     futureSchema?: KeyspaceSchema,
+    checksTypes = true,
   ): Promise<EnsuredIndex> {
     await checkNotRestoring(this.#transport, options);
     if (!isIndexName(name)) throw new HoldfastError('HF_INDEX_INVALID', { detail: NAME_RULE });
@@ -163,7 +165,13 @@ export class IndexAdmin implements DirectIndexes {
       throw new HoldfastError('HF_INDEX_INVALID', { detail });
     }
     const refused = await this.#begin(
-      { keyspace: id, name, ...wanted, isGlobal: global || undefined },
+      {
+        keyspace: id,
+        name,
+        ...wanted,
+        isGlobal: global || undefined,
+        checksTypes: (unique && checksTypes) || undefined,
+      },
       unique || global,
       undefined,
       options,
@@ -366,7 +374,8 @@ export class IndexAdmin implements DirectIndexes {
       where,
       compiled,
       isGlobal,
-    }: Pick<IndexRecord, 'keyspace' | 'name' | 'fields' | 'where' | 'compiled' | 'isGlobal'>,
+      checksTypes,
+    }: Pick<IndexRecord, 'keyspace' | 'name' | 'fields' | 'where' | 'compiled' | 'isGlobal' | 'checksTypes'>,
     hasClaims: boolean,
     before: Stored | undefined,
     options: CallOptions,
@@ -389,6 +398,7 @@ export class IndexAdmin implements DirectIndexes {
       state: 'defining',
       claims,
       isGlobal,
+      checksTypes,
       replaces,
     };
     const revision = before?.revision ?? (0 as Revision);
@@ -476,9 +486,13 @@ export class IndexAdmin implements DirectIndexes {
   /** Returns the record of the failure if a range has refused the index. */
   async #define(stored: Stored, options: CallOptions): Promise<Stored | undefined> {
     const { record } = stored;
-    const { id, name, compiled, claims, isGlobal } = record;
+    const { id, name, compiled, claims, isGlobal, checksTypes } = record;
     try {
-      await this.#sendRequest(record, { do: 'define', id, name, compiled, claims, isGlobal }, options);
+      await this.#sendRequest(
+        record,
+        { do: 'define', id, name, compiled, claims, isGlobal, checksTypes },
+        options,
+      );
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
       // A range has dropped this id or a later one. If the record is still current, the index begins again with a new id.

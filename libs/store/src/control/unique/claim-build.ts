@@ -2,7 +2,8 @@ import { compareBytes, decodeUtf8, EMPTY_BYTES, equalBytes, isWithin, toHex } fr
 import { UNIQUE_COMPOUND_BYTES_MAX, UNIQUE_VALUES_MAX } from '@holdfast/index';
 import { TURN_STEPS } from '@holdfast/expression';
 import { INDEX_FAILURES, Condition } from '@holdfast/wire';
-import { readExpiry } from '../../base/stored-value.ts';
+import { isMislabelled } from '../../base/mislabelled-json.ts';
+import { readExpiry, readStoredValue } from '../../base/stored-value.ts';
 import type { IndexChange } from '../../range/state/indexes/index-change.ts';
 import { rowsFrom } from '../../range/state/indexes/index-steps.ts';
 import type { RangeIndex } from '../../range/state/indexes/range-index.ts';
@@ -103,7 +104,8 @@ export class ClaimBuild {
     const nowMs = time.nowMs();
     const rows: ReadRow[] = [];
     const claims: Claim[] = [];
-    let count = 0;
+    const mislabelled: string[] = [];
+    let [count, end] = [0, EMPTY_BYTES];
     const cursor = tree.iterator(
       rowsFrom(keyspaceRowBounds(descriptor, keyspace), keyspace, next, EMPTY_BYTES),
     );
@@ -114,12 +116,15 @@ export class ClaimBuild {
           work >= STEP_WORK_MAX ||
           claims.length + UNIQUE_VALUES_MAX > CLAIMS_MAX
         ) {
-          return { rows, claims, end: decodeUserKey(cursor.key).slice() };
+          end = decodeUserKey(cursor.key).slice();
+          break;
         }
         const { key, value, revision } = cursor;
         work += key.length + value.length;
         const dueMs = readExpiry(value);
         if (dueMs !== 0 && dueMs <= nowMs) continue;
+        if (index.checksTypes === true && isMislabelled(readStoredValue(value)))
+          mislabelled.push(formatRowKey(key));
         const claimed = unique?.needed(key, value) ?? [];
         if (claimed.some((claim) => claim.key.length === UNCLAIMABLE.length)) {
           const row = `${INDEX_FAILURES.HF_VALUE_NOT_INDEXABLE} ${formatRowKey(key)}`;
@@ -135,7 +140,8 @@ export class ClaimBuild {
     } finally {
       cursor.close();
     }
-    return { rows, claims, end: EMPTY_BYTES };
+    if (mislabelled.length === 0) return { rows, claims, end };
+    return { kind: 'fail', id, reason: describeMislabelled(mislabelled) };
   }
 
   #claim(
@@ -165,6 +171,12 @@ export class ClaimBuild {
       });
     });
   }
+}
+
+function describeMislabelled(keys: readonly string[]): string {
+  const rows = `${INDEX_FAILURES.HF_VALUE_NOT_INDEXABLE}${keys.length === 1 ? '' : 's'} ${keys.slice(0, NAMED_MAX).join(', ')}`;
+  const search = `WHERE _content_type NOT LIKE 'application/%json%'`;
+  return `${rows}: JSON that is stored as text, as a form or without a media type has no fields. Find such rows with ${search}, write them again as application/json (or as application/octet-stream if they are not documents), and rebuild the index`;
 }
 
 function formatPair({ row, owner }: UniqueConflict): string {

@@ -45,7 +45,7 @@ import type { Peers } from '../../base/peers/peers.ts';
 import type { WriteThrottle } from '../../control/space/write-throttle.ts';
 import { findExcess } from './keyspace-limits.ts';
 import { findTtl } from './keyspace-settings.ts';
-import { findMislabelled } from './mislabelled-json.ts';
+import { findMislabelled } from './mislabelled-puts.ts';
 
 /** Maximum number of unused builders for responses. Each keeps up to one or two mebibytes. */
 const IDLE_ANSWERS_MAX = 64;

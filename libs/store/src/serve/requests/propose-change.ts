@@ -7,7 +7,7 @@ import { encodeIndexChange, requestedChange } from '../../range/state/indexes/in
 export function proposeIndexChange(writes: WriteProposer, write: PendingWrite): void {
   const { call, op, replica, waiter } = write;
   const { reader } = call;
-  const change = requestedChange(reader.value(op));
+  const change = requestedChange(reader.value(op), replica.proposals.version);
   if (typeof change === 'string') {
     call.refuse(op, 'HF_INDEX_INVALID', { detail: change });
   } else {

@@ -39,7 +39,7 @@ import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
 import { refuseWhatFails } from './failed-read.ts';
 import { findExcess } from './keyspace-limits.ts';
 import { blockerOfWrite, describeWrite } from './lock-wait.ts';
-import { findMislabelled } from './mislabelled-json.ts';
+import { findMislabelled } from './mislabelled-puts.ts';
 import { READ_FAILURE } from '../../range/reads.ts';
 import { RequestFingerprints } from './request-fingerprint.ts';
 import { isReadOnly } from '../../control/transactions/read-only.ts';

@@ -14,7 +14,8 @@ import {
 } from '@holdfast/wire';
 import { CostError, ProgramError, verifyPrograms } from '@holdfast/expression';
 import { hasSettings, withSettings } from './keyspace-settings.ts';
-import { isSuspect, refuseSuspect } from './mislabelled-json.ts';
+import { isSuspect } from '../../base/mislabelled-json.ts';
+import { refuseSuspect } from './mislabelled-puts.ts';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import type { MutationOutcome } from '../../range/state/writes/outcome.ts';
 import { conditionInLog } from '../../log/commands/protocol-numbers.ts';
@@ -203,7 +204,10 @@ function proposeTransaction(writes: WriteProposer, write: PendingWrite): void {
     const code = error instanceof CostError ? 'HF_QUERY_TOO_LARGE' : 'HF_QUERY_INVALID';
     return writes.refuseByLimit(write, { code, detail: error.message });
   }
-  const suspects = allSteps(transaction).filter(isSuspect);
+  // The records of the cluster are JSON without a type.
+  const suspects = allSteps(transaction).filter(
+    (step) => step.keyspace !== SYSTEM_KEYSPACE && isSuspect(step),
+  );
   if (suspects.length === 0) return proposeWithSettings(writes, write, transaction);
   // The steps can be in other ranges, whose descriptors this node may lack.
   const refusals = suspects.map(async (step) =>

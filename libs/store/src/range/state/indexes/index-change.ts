@@ -18,6 +18,7 @@ import {
   type DefinitionJson,
   encodeDefinition,
 } from '@holdfast/index';
+import type { CommandVersion } from '../../../base/format-version.ts';
 import { newIndex, type RangeIndex } from './range-index.ts';
 
 /**
@@ -43,6 +44,7 @@ export type IndexChange =
       readonly where?: IndexCondition | undefined;
       readonly claims?: number | undefined;
       readonly isGlobal?: true | undefined;
+      readonly checksTypes?: true | undefined;
     }
   | { readonly kind: 'drop'; readonly id: number }
   /** `rows`: their number according to the leader, for the progress. */
@@ -59,11 +61,13 @@ export function isRequested({ kind }: IndexChange): boolean {
 
 const KINDS = ['define', 'drop', 'fill', 'clear', 'claimed', 'fail'] as const;
 const HEAD_BYTES = 9;
+const CHECKS_TYPES_VERSION = 7;
 
 interface DefineJson extends DefinitionJson {
   readonly name: string;
   readonly claims?: number | undefined;
   readonly isGlobal?: true | undefined;
+  readonly checksTypes?: true | undefined;
 }
 
 export function encodeIndexChange(change: IndexChange): Uint8Array {
@@ -82,6 +86,7 @@ function encodeBody(change: IndexChange): Uint8Array {
         ...encodeDefinition(change),
         claims: change.claims,
         isGlobal: change.isGlobal,
+        checksTypes: change.checksTypes,
       };
       return utf8(JSON.stringify(json));
     }
@@ -112,6 +117,7 @@ export function decodeIndexChange(bytes: Uint8Array): IndexChange {
         ...decodeDefinition(json),
         claims: json.claims,
         isGlobal: json.isGlobal,
+        checksTypes: json.checksTypes,
       };
     }
     case 'drop':
@@ -129,6 +135,7 @@ export function decodeIndexChange(bytes: Uint8Array): IndexChange {
 /** The change of an index that a client requests, or a text that names the error. */
 export function requestedChange(
   bytes: Uint8Array,
+  version: CommandVersion,
 ): (IndexChange & { readonly kind: 'define' | 'drop' }) | string {
   const request = decodeIndexRequest(bytes);
   if (request === undefined) return 'not a request for an index';
@@ -136,7 +143,8 @@ export function requestedChange(
   if (request.do === 'drop') return { kind: 'drop', id };
   try {
     const { name, compiled, claims, isGlobal } = request;
-    return { kind: 'define', id, name, ...verifyDefinition(compiled), claims, isGlobal };
+    const checksTypes = version >= CHECKS_TYPES_VERSION ? request.checksTypes : undefined;
+    return { kind: 'define', id, name, ...verifyDefinition(compiled), claims, isGlobal, checksTypes };
   } catch (error) {
     if (error instanceof DefinitionError) return error.message;
     throw error;

@@ -31,6 +31,8 @@ export interface RangeIndex extends IndexDefinition {
   /** Unique or global: the keyspace of its claims, see `unique/claim.ts`. */
   readonly claims?: number | undefined;
   readonly isGlobal?: true | undefined;
+  /** See `IndexRecord.checksTypes`. Only the leader reads it. */
+  readonly checksTypes?: true | undefined;
   /** While building: the user key of the first row without entries. While dropping: the first remaining entry. */
   readonly next: Uint8Array;
   /** Rows processed by the build. */
@@ -62,14 +64,15 @@ export function decodeRangeIndex(json: RangeIndexJson): RangeIndex {
 /** The initial state of an index, before its build. */
 export function newIndex(
   keyspace: number,
-  definition: Pick<RangeIndex, 'id' | 'name' | 'fields' | 'where' | 'claims' | 'isGlobal'>,
+  definition: Pick<RangeIndex, 'id' | 'name' | 'fields' | 'where' | 'claims' | 'isGlobal' | 'checksTypes'>,
 ): RangeIndex {
-  const { id, name, fields, where, claims, isGlobal } = definition;
+  const { id, name, fields, where, claims, isGlobal, checksTypes } = definition;
   const start = { state: 'building', next: EMPTY_BYTES, rows: 0, completeAt: 0 } as const;
   const optional = {
     ...(where !== undefined && { where }),
     ...(claims !== undefined && { claims }),
     ...(isGlobal && { isGlobal }),
+    ...(checksTypes && { checksTypes }),
   };
   return { id, keyspace, name, fields, ...optional, ...start };
 }

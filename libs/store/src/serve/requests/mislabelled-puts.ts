@@ -1,0 +1,31 @@
+/** Refuses JSON that arrives without its media type. */
+import { keyText } from '@holdfast/io';
+import { type DataRequestReader, OpKind } from '@holdfast/wire';
+import { isMislabelled, isSuspect, type TypedValue } from '../../base/mislabelled-json.ts';
+import type { RangeDescriptor } from '../../range/state/descriptor.ts';
+import type { Excess } from './keyspace-limits.ts';
+
+/** The refusal of a value that {@link isSuspect}. Without an index in its keyspace, only that of a form is refused. */
+export function refuseSuspect(put: TypedValue, isIndexed: boolean): Excess | undefined {
+  const isForm = /^application/i.test(keyText(put.contentType));
+  if (!(isForm || isIndexed) || !isMislabelled(put)) return undefined;
+  const label = put.contentType.length === 0 ? 'no media type' : 'a type of text';
+  const type = isForm ? 'the media type of a form' : `${label} in a keyspace with an index`;
+  const detail = `the value is JSON, but has ${type}, so queries and indexes would not see its fields. Send it as application/json (curl --json, or holdfast put --content-type application/json), or as application/octet-stream if it is not a document`;
+  return { code: 'HF_BAD_REQUEST', detail };
+}
+
+/** The refusal of a put, if it needs one. @param range that of its key; undefined in a leaderless keyspace, which has no indexes */
+export function findMislabelled(
+  reader: DataRequestReader,
+  op: number,
+  range?: RangeDescriptor,
+): Excess | undefined {
+  if (reader.kind(op) !== OpKind.put) return undefined;
+  const put = { contentType: reader.contentType(op), value: reader.value(op) };
+  if (!isSuspect(put)) return undefined;
+  return refuseSuspect(
+    put,
+    range?.indexes.some(({ keyspace }) => keyspace === reader.keyspaceId(op)) === true,
+  );
+}

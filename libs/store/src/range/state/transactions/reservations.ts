@@ -1,9 +1,10 @@
 import { type Cancel, type Clock, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
 import { RESERVATION_MS } from '@holdfast/wire';
+import { decodeKeyspaceId } from '../../../base/tree-keys.ts';
 import { LockTable } from './lock-table.ts';
 import { NO_KEYS, type UsedKeys, widen } from './used-keys.ts';
 
-/** Most reservations of a range. Beyond that, a new one can only replace a younger one of the same keys. */
+/** Most reservations of a range. Beyond that, a new one can only replace a younger one of the same keys, or one of a keyspace that has more than its share. */
 export const RESERVATIONS_MAX = 64;
 /**
  * Most writes that wait for one reservation. A further one ends it, because waiting writes hold slots of their gateways, which its
@@ -27,6 +28,8 @@ interface Reservation {
   /** The revision of the first failed commit of its transaction. */
   readonly beganAt: number;
   readonly endsAtMs: number;
+  /** That of its first key. Nodes do not know the tenant of a reservation. */
+  readonly keyspace: number;
   readonly keys: LockTable;
   readonly waiters: (() => void)[];
   /** Of its expiry. */
@@ -44,7 +47,7 @@ interface Reservation {
  * hold a lock while it waits, because the next attempt could wait for that lock.
  *
  * Callers choose the age of their transactions, but reserve only keys that they may write. So a transaction ends only reservations with
- * which it shares a key.
+ * which it shares a key, and in a full range those beyond the share of another keyspace.
  */
 export class Reservations {
   /** The oldest first. */
@@ -59,16 +62,21 @@ export class Reservations {
     const wide = widen(used);
     const rivals = this.#all.filter((other) => !other.isEnding && sharesKeys(other, wide));
     for (const rival of rivals) if (rival.beganAt === beganAt) this.#end(rival);
-    if (this.#all.filter(({ isEnding }) => !isEnding).length >= RESERVATIONS_MAX) {
-      const youngest = rivals.at(-1);
-      if (youngest === undefined || youngest.beganAt < beganAt) return;
-      this.#end(youngest);
+    const first = wide.reads.at(0) ?? wide.intervals.at(0)?.start;
+    if (first === undefined) return;
+    const keyspace = decodeKeyspaceId(first);
+    const active = this.#all.filter(({ isEnding }) => !isEnding);
+    if (active.length >= RESERVATIONS_MAX) {
+      const replaced = rivals.findLast((rival) => rival.beganAt >= beganAt) ?? findSurplus(active, keyspace);
+      if (replaced === undefined) return;
+      this.#end(replaced);
     }
     const keys = new LockTable();
     keys.add({ ...wide, id: EMPTY_BYTES, offer: Number.POSITIVE_INFINITY });
     const reservation: Reservation = {
       beganAt,
       endsAtMs: clock.monotonicMs() + RESERVATION_MS,
+      keyspace,
       keys,
       waiters: [],
       cancelTimer: clock.schedule(RESERVATION_MS, () => this.#end(reservation)),
@@ -112,6 +120,13 @@ export class Reservations {
     if (ended.waiters.length === 0) remove();
     else ended.defer(remove);
   }
+}
+
+/** The youngest reservation of the keyspace that has most, if that would still have as many as this one afterwards. */
+function findSurplus(active: readonly Reservation[], keyspace: number): Reservation | undefined {
+  const count = (id: number): number => active.filter((one) => one.keyspace === id).length;
+  const youngest = active.toSorted((a, b) => count(a.keyspace) - count(b.keyspace))[active.length - 1];
+  return count(youngest.keyspace) > count(keyspace) + 1 ? youngest : undefined;
 }
 
 function sharesKeys({ keys }: Reservation, { reads, intervals }: UsedKeys): boolean {

@@ -36,7 +36,8 @@ export interface ClusterTopology {
 /** Includes the internal keyspaces. */
 export interface KnownKeyspaces {
   readonly keyspaceCount: number;
-  keyspace(id: KeyspaceId): { readonly name: string } | undefined;
+  /** Only a leaderless keyspace has `replicas`. */
+  keyspace(nameOrId: string | KeyspaceId): { readonly name: string; readonly replicas?: unknown } | undefined;
 }
 
 /** A part of an interval of keys, in one range. */

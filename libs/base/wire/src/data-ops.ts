@@ -89,10 +89,28 @@ export const PatchFlag = {
    * of the step is `found` if the statement has changed the row.
    */
   statement: 64,
+  /** See {@link PATCHED_PUT}. A node of version 6 refuses this flag; without it, that node would store the patch as the value. */
+  patchedPut: 128,
 } as const;
 
 /** The {@link PatchFlag}s of a put that keeps the expiry of its key. */
 export const KEEP_TTL: number = PatchFlag.replaces | PatchFlag.creates | PatchFlag.keepsExpiry;
+
+/**
+ * The {@link PatchFlag}s of a put whose value is the result of a JSON Patch. That is applied to the stored document, or to an empty
+ * object if the key has no JSON. The content type and the expiry are those of a put.
+ */
+export const PATCHED_PUT: number =
+  PatchFlag.patchedPut | PatchFlag.replaces | PatchFlag.creates | PatchFlag.jsonPatch;
+
+export function isPatchedPut(patchFlags = 0): boolean {
+  return (patchFlags & PatchFlag.patchedPut) !== 0;
+}
+
+/** The {@link PatchFlag}s of a put; undefined for a plain one. */
+export function toPutFlags(isPatched: boolean, keepsExpiry: boolean): number | undefined {
+  return (isPatched ? PATCHED_PUT : 0) | (keepsExpiry ? KEEP_TTL : 0) || undefined;
+}
 
 /** What the caller of a patch has asked for. */
 export interface PatchSettings {

@@ -393,7 +393,7 @@ function isPossible(step: AnyStep, check: boolean): boolean {
     if (condition === Condition.sameRows) return readSeenRows(value).count <= SEEN_ROWS_MAX;
     return condition === Condition.valueEquals || condition === Condition.matches || value.length === 0;
   }
-  if (kind === StepKind.patch) return (step.patchFlags ?? 0) < 2 * PatchFlag.statement;
+  if (kind === StepKind.patch) return true;
   if (condition !== Condition.none) return false;
   switch (kind) {
     case OpKind.put:

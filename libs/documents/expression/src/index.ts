@@ -28,7 +28,14 @@ export { FieldList, type Row, RowView } from './evaluate/row-view.ts';
 export { PATCH_OPERATIONS } from './patch/json-patch-parser.ts';
 export type { FindPrecision } from './patch/json-patch.ts';
 export { PatchError } from './patch/patch-error.ts';
-export { applyPatch, checkPatch, createDocumentBudget, DOCUMENT_STEPS_MAX } from './patch/patch.ts';
+export {
+  applyPatch,
+  ASSIGN_VERSION,
+  checkPatch,
+  createDocumentBudget,
+  DOCUMENT_STEPS_MAX,
+  findPatchVersion,
+} from './patch/patch.ts';
 export { FieldError } from './patch/set-field.ts';
 export {
   countUpTo,

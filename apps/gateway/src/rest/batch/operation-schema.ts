@@ -10,7 +10,7 @@ import {
   Condition,
   HoldfastError,
   IDEMPOTENCY_KEY_BYTES_MAX,
-  KEEP_TTL,
+  toPutFlags,
   KEY_BYTES_MAX,
   KEYSPACE_NAME_BYTES_MAX,
   OpKind,
@@ -21,7 +21,7 @@ import { fenceSchema, leaseIdSchema } from '../coordination/coordination-schema.
 import { toFence } from '../coordination/write-conditions.ts';
 import { readBase64Key } from '../keys/key-target.ts';
 import { statementSchema } from '../statements/statement-schema.ts';
-import { toFieldCondition, toPatch } from '../values/patch.ts';
+import { checkPatchedPut, toFieldCondition, toPatch } from '../values/patch.ts';
 import { jsonValueSchema, toStored } from '../values/json-value.ts';
 
 const revision = z.int().min(1);
@@ -81,6 +81,10 @@ export const putSchema = z
     ttl_ms: ttlSchema.describe('Time to live, in milliseconds; 0: no expiry. Default: that of the keyspace.'),
     keep_ttl: z.boolean().optional().describe('In place of `ttl_ms`: the key keeps its expiry.'),
     lease: leaseSchema,
+    patch: z
+      .boolean()
+      .optional()
+      .describe('The value is a JSON Patch, and its result for the stored document is put.'),
   })
   .meta({ title: 'PutStep' });
 const patchMembers = {
@@ -200,9 +204,11 @@ export function toWritten(
     };
     return { ...toPatch(stored.value, settings), ttlMs };
   }
-  if (request.keep_ttl !== true) return { ...stored, ttlMs };
-  if (hasTtl) throw new HoldfastError('HF_BAD_REQUEST', { detail: 'keep_ttl and ttl_ms exclude each other' });
-  return { ...stored, patchFlags: KEEP_TTL };
+  const { patch = false, keep_ttl: keepsTtl = false } = request;
+  if (patch) checkPatchedPut(stored);
+  if (keepsTtl && hasTtl)
+    throw new HoldfastError('HF_BAD_REQUEST', { detail: 'keep_ttl and ttl_ms exclude each other' });
+  return { ...stored, ttlMs, patchFlags: toPutFlags(patch, keepsTtl) };
 }
 
 /** @throws HoldfastError HF_BAD_REQUEST unless exactly one of the two is given; HF_KEY_INVALID, HF_KEY_TOO_LARGE. */

@@ -29,6 +29,7 @@ import {
   CONTEXT_HEADER,
   EXPIRY_HEADER,
   FIELD_CONDITION,
+  PUT_PATCH,
   IF_NONE_MATCH,
   PATCH_OPTIONS,
   PATCHED,
@@ -129,6 +130,7 @@ export class KeyController {
       ...ADDRESS,
       ...CONDITIONS,
       ...FIELD_CONDITION,
+      PUT_PATCH,
       FENCE,
       LEASE,
       ...timeToLiveOrKeep('that of the keyspace'),
@@ -152,8 +154,8 @@ export class KeyController {
     operationId: 'patchKey',
     summary: 'Change a part of a JSON document',
     description:
-      'The body is a JSON Patch (RFC 6902), which can also use `increment`, `add_to_set` and `remove_from_set`, or a merge patch ' +
-      '(RFC 7396). It is applied to the current document, completely or not at all, so concurrent patches never conflict.',
+      'The body is a JSON Patch (RFC 6902), which can also use `increment`, `add_to_set`, `remove_from_set` and `assign`, or a merge ' +
+      'patch (RFC 7396). It is applied to the current document, completely or not at all, so concurrent patches never conflict.',
     parameters: [
       ...ADDRESS,
       ...CONDITIONS,

@@ -78,6 +78,12 @@ export const FIELD_CONDITION = [
   ),
   parameter('query', 'parameters', 'A JSON array with the values of `$1`, `$2` … in `where`.', text),
 ];
+export const PUT_PATCH = parameter(
+  'query',
+  'patch',
+  'The body is a JSON Patch. Its result for the stored document, or for an empty object, is put with the type of the request.',
+  { type: 'boolean' },
+);
 export const PATCH_OPTIONS = [
   parameter('query', 'create', 'Patch a key without a value as if it had an empty object.', {
     type: 'boolean',
@@ -104,10 +110,12 @@ const PATCH_OPERATION: Json = {
       'increment',
       'add_to_set',
       'remove_from_set',
+      'assign',
     ),
     path: { ...text, description: 'A JSON Pointer (RFC 6901).' },
     from: { ...text, description: 'For `move` and `copy`.' },
     value: { description: 'For all other operations except `remove`.' },
+    known: { description: 'For `assign`: the members that it may remove. It keeps all others.' },
   },
 };
 export const PATCHES: Json = {

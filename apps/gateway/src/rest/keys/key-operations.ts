@@ -10,9 +10,9 @@ import type {
 } from '@holdfast/client';
 import { EMPTY_BYTES, utf8, encodeInt64 } from '@holdfast/io';
 import { findJsonProblem, RawJson } from '@holdfast/json';
-import { CONTENT_TYPE_BYTES_MAX, HoldfastError, KEEP_TTL, OpKind } from '@holdfast/wire';
+import { CONTENT_TYPE_BYTES_MAX, HoldfastError, KEEP_TTL, OpKind, toPutFlags } from '@holdfast/wire';
 import { readFence, readLease } from '../coordination/write-conditions.ts';
-import { toFieldCondition, toPatch } from '../values/patch.ts';
+import { checkPatchedPut, toFieldCondition, toPatch } from '../values/patch.ts';
 import { parseContext } from './concurrent-values.ts';
 import { writeCondition } from './entity-tag.ts';
 import { readIdempotency } from '../../core/idempotency.ts';
@@ -35,6 +35,7 @@ export interface KeyQuery extends ReadQuery {
   readonly ttl?: string | readonly string[];
   readonly where?: string | readonly string[];
   readonly parameters?: string | readonly string[];
+  readonly patch?: string | readonly string[];
   readonly create?: string | readonly string[];
   readonly return?: string | readonly string[];
 }
@@ -90,14 +91,17 @@ export function putOperation(request: KeyRequest): PutOperation {
   const keepsTtl =
     (query.ttl ?? headers['holdfast-ttl']) === 'keep' &&
     (query.ttl === undefined || headers['holdfast-ttl'] === undefined);
+  const contentType = parseContentType(headers['content-type']);
+  const isPatched = parseChoice(query.patch, 'patch', ['true', 'false']) === 'true';
+  if (isPatched) checkPatchedPut({ value, contentType });
   return {
     kind: OpKind.put,
     keyspace,
     key,
     value,
-    contentType: parseContentType(headers['content-type']),
+    contentType,
     ttlMs: keepsTtl ? undefined : ttlMs(query.ttl, headers['holdfast-ttl']),
-    patchFlags: keepsTtl ? KEEP_TTL : undefined,
+    patchFlags: toPutFlags(isPatched, keepsTtl),
     where: parseCondition(keyspace, query),
     lease: readLease(headers),
     fence: readFence(headers, keyspace),

@@ -1,7 +1,14 @@
 import { checkPatch, encodeFieldCondition, type OpResult } from '@holdfast/client';
-import { utf8 } from '@holdfast/io';
+import { keyText, utf8 } from '@holdfast/io';
 import type { RawJson } from '@holdfast/json';
-import { HoldfastError, type PatchSettings, toPatchFlags } from '@holdfast/wire';
+import {
+  badRequest,
+  HoldfastError,
+  isJsonType,
+  PATCHED_PUT,
+  type PatchSettings,
+  toPatchFlags,
+} from '@holdfast/wire';
 import { parameterTexts } from '../statements/statement-schema.ts';
 import { valueMembers } from './json-value.ts';
 import { lifetimeMember } from './lifetime.ts';
@@ -45,4 +52,13 @@ export function toFieldCondition(
   throw new HoldfastError('HF_BAD_REQUEST', {
     detail: 'parameters belong to a condition, but where is missing',
   });
+}
+
+/** Checks a put whose value is a JSON Patch. @throws HoldfastError `HF_BAD_REQUEST` */
+export function checkPatchedPut({
+  value,
+  contentType,
+}: Readonly<Record<'value' | 'contentType', Uint8Array>>): void {
+  if (!isJsonType(keyText(contentType))) throw badRequest('a put with a patch needs a content type of JSON');
+  checkPatch(value, PATCHED_PUT);
 }

@@ -147,6 +147,8 @@ export type PutStep = {
     readonly keepTtl?: boolean | undefined;
     /** In place of `ttlMs`: the key is deleted when this lease ends. */
     readonly lease?: number | undefined;
+    /** The value is a JSON Patch, and its result for the stored document is put. */
+    readonly patch?: boolean | undefined;
 };
 
 /** DeleteStep */
@@ -801,6 +803,8 @@ export type PutKeyQuery = {
     readonly where?: string | undefined;
     /** A JSON array with the values of `$1`, `$2` … in `where`. */
     readonly parameters?: string | undefined;
+    /** The body is a JSON Patch. Its result for the stored document, or for an empty object, is put with the type of the request. */
+    readonly patch?: boolean | undefined;
     /** Time to live. Whole seconds, a number with a unit (ms, s, m, h, d), `never`, or `keep` for the expiry that the key has. Default: that of the keyspace. */
     readonly ttl?: string | undefined;
     /** In a leaderless keyspace: how many replicas must have the write on disk. Default: the level of the keyspace. */
@@ -988,6 +992,8 @@ export type ExecuteBatchBody = {
         readonly keepTtl?: boolean | undefined;
         /** In place of `ttlMs`: the key is deleted when this lease ends. */
         readonly lease?: number | undefined;
+        /** The value is a JSON Patch, and its result for the stored document is put. */
+        readonly patch?: boolean | undefined;
         /** Only when this is the current revision; 0: no value. */
         readonly ifRevision?: number | undefined;
         /** Only when the key has no value. */

@@ -1,6 +1,7 @@
 import { equalBytes, keyText } from '@holdfast/io';
 import { Char, findEnd, JSON_DEPTH_MAX, skipSpace, unescapeString, visitItems } from '@holdfast/json';
 import { type Token } from './json-text.ts';
+import { type KnownMembers, parseKnownMembers } from './known-members.ts';
 import { PatchError } from './patch-error.ts';
 
 /** Most operations of a JSON Patch. */
@@ -21,12 +22,21 @@ const OPERANDS = {
   increment: 'value',
   add_to_set: 'value',
   remove_from_set: 'value',
+  assign: 'value',
 } as const;
 
 export const PATCH_OPERATIONS: readonly string[] = Object.keys(OPERANDS);
 
-export interface PatchOperation {
-  readonly op: keyof typeof OPERANDS;
+export type PatchOperation =
+  | (Operands & { readonly op: Exclude<keyof typeof OPERANDS, 'assign'> })
+  | AssignOperation;
+
+export interface AssignOperation extends Operands {
+  readonly op: 'assign';
+  readonly known: KnownMembers | undefined;
+}
+
+interface Operands {
   readonly path: readonly Token[];
   /** Empty unless the operation has such a member. */
   readonly from: readonly Token[];
@@ -93,7 +103,14 @@ function toOperation(
   if (op === 'remove' && path.length === 0) fail('the whole document cannot be removed: delete its key');
   if (op === 'move' && from.length < path.length && beginsWith(path, from))
     fail('a value cannot be moved into itself');
-  return { op, path, from, value };
+  if (op !== 'assign') return { op, path, from, value };
+  return {
+    op,
+    path,
+    from,
+    value,
+    known: parseKnownMembers(members.get('known') ?? fail('known is missing')),
+  };
 }
 
 export function isNumber(json: Uint8Array, at: number): boolean {

@@ -19,7 +19,8 @@ import {
 } from '../value/precision.ts';
 import { stepsOfArithmetic, stepsOfJson } from '../value/steps.ts';
 import { WorkBudget } from '../value/work-budget.ts';
-import { beginsWith, isNumber, type PatchOperation } from './json-patch-parser.ts';
+import { keepUnknownMembers } from './assign.ts';
+import { type AssignOperation, beginsWith, isNumber, type PatchOperation } from './json-patch-parser.ts';
 import {
   append,
   COMMA,
@@ -50,7 +51,7 @@ export type FindPrecision = (path: readonly Token[], budget: WorkBudget) => Prec
  */
 export function applyOperation(
   json: Uint8Array,
-  operation: PatchOperation,
+  operation: Exclude<PatchOperation, AssignOperation>,
   budget: WorkBudget,
   findPrecision: FindPrecision,
 ): Uint8Array {
@@ -92,6 +93,19 @@ export function applyOperation(
     default:
       return unreachable(op, 'operation of a patch');
   }
+}
+
+/** Like {@link applyOperation}, but it yields where its caller can pause. A value that does not exist is added. */
+export function* applyAssignment(
+  json: Uint8Array,
+  { path, value, known }: AssignOperation,
+  budget: WorkBudget,
+): Generator<undefined, Uint8Array, undefined> {
+  budget.charge(value.length);
+  const found = search(json, path, budget);
+  if (found.depth < path.length) return add(json, path, value, budget);
+  const old = json.subarray(found.start, found.end);
+  return replace(json, found, yield* keepUnknownMembers(old, value, known, budget));
 }
 
 function search(json: Uint8Array, path: readonly Token[], budget: WorkBudget): Found {

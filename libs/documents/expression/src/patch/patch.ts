@@ -1,7 +1,7 @@
 import { findJsonProblem, skipSpace, skipValue } from '@holdfast/json';
-import { HoldfastError, PatchFlag } from '@holdfast/wire';
+import { HoldfastError, isPatchedPut, PatchFlag } from '@holdfast/wire';
 import { WorkBudget } from '../value/work-budget.ts';
-import { applyOperation, type FindPrecision } from './json-patch.ts';
+import { applyAssignment, applyOperation, type FindPrecision } from './json-patch.ts';
 import { parseJsonPatch } from './json-patch-parser.ts';
 import { EMPTY_OBJECT } from './json-text.ts';
 import { applyMergePatch, parseMergePatch } from './merge-patch.ts';
@@ -20,6 +20,9 @@ export const STORED_BYTE_STEPS = 12;
 /** Steps to check and parse one byte of a patch. */
 const PATCH_BYTE_STEPS = 4;
 
+/** The version of commands that has added the operation `assign`, and puts with a patch. */
+export const ASSIGN_VERSION = 7;
+
 /** The budget for the patches of a transaction, or for its conditions on fields. */
 export function createDocumentBudget(subject: string): WorkBudget {
   return new WorkBudget(subject, DOCUMENT_STEPS_MAX);
@@ -29,7 +32,7 @@ export function createDocumentBudget(subject: string): WorkBudget {
  * Applies a patch completely or not at all. It yields where its caller can pause.
  *
  * @param json the document; undefined: there is none, and the patch begins with an empty object
- * @param flags `PatchFlag`s, of which `jsonPatch` and `replaces` matter here
+ * @param flags `PatchFlag`s, of which `jsonPatch`, `replaces` and `patchedPut` matter here
  * @param bytesMax the limit of the document, which holds after every operation that makes it longer
  * @returns the new document, which can be a view of an argument
  * @throws PatchError, CostError. Nothing else is thrown for any bytes
@@ -46,7 +49,7 @@ export function* applyPatch(
     if (length > bytesMax)
       throw new PatchError('too-large', `the value would have ${length} bytes, the limit is ${bytesMax}`);
   };
-  if ((flags & PatchFlag.replaces) !== 0) {
+  if ((flags & PatchFlag.replaces) !== 0 && !isPatchedPut(flags)) {
     checkSize(patch);
     return patch;
   }
@@ -61,7 +64,10 @@ export function* applyPatch(
       yield;
       try {
         const before = document.length;
-        document = applyOperation(document, operation, budget, findPrecision);
+        document =
+          operation.op === 'assign'
+            ? yield* applyAssignment(document, operation, budget)
+            : applyOperation(document, operation, budget, findPrecision);
         if (document.length > before) checkSize(document);
       } catch (error) {
         if (!(error instanceof PatchError)) throw error;
@@ -90,6 +96,18 @@ export function checkPatch(patch: Uint8Array, flags: number): void {
     throw error instanceof PatchError
       ? new HoldfastError('HF_BAD_REQUEST', { detail: error.message })
       : error;
+  }
+}
+
+/** The oldest version of commands whose replicas can apply a patch. */
+export function findPatchVersion(patch: Uint8Array, flags: number): number {
+  if (isPatchedPut(flags)) return ASSIGN_VERSION;
+  if ((flags & PatchFlag.jsonPatch) === 0 || !isWellFormed(patch)) return 0;
+  try {
+    return parseJsonPatch(patch).some(({ op }) => op === 'assign') ? ASSIGN_VERSION : 0;
+  } catch (error) {
+    if (error instanceof PatchError) return 0;
+    throw error;
   }
 }
 

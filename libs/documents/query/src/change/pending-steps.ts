@@ -14,6 +14,7 @@ import {
   type ErrorCode,
   HoldfastError,
   isJsonType,
+  isPatchedPut,
   isStatementStep,
   OpKind,
   parseCounter,
@@ -41,7 +42,8 @@ const PATCH_CODES: Readonly<Record<PatchError['failure'], ErrorCode>> = {
 
 /** Whether the result of a step depends on the value before it. */
 export function isRelativeStep({ kind, patchFlags }: Pick<RequestedStep, 'kind' | 'patchFlags'>): boolean {
-  return kind === OpKind.increment || (patchFlags !== undefined && (patchFlags & PatchFlag.replaces) === 0);
+  if (patchFlags === undefined) return kind === OpKind.increment;
+  return (patchFlags & PatchFlag.replaces) === 0 || isPatchedPut(patchFlags);
 }
 
 /**
@@ -52,6 +54,10 @@ export function isRelativeStep({ kind, patchFlags }: Pick<RequestedStep, 'kind' 
 export function applyStep(old: Content | undefined, step: RequestedStep): Content | undefined {
   const { kind, value = EMPTY_BYTES, contentType = EMPTY_BYTES } = step;
   if (kind === OpKind.increment) return incrementContent(old, decodeInt64(value));
+  if (isPatchedPut(step.patchFlags)) {
+    const document = old !== undefined && isJsonType(keyText(old.contentType)) ? old : undefined;
+    return { value: patchContent(document, step).value, contentType };
+  }
   if (isRelativeStep(step)) return patchContent(old, step);
   return kind === OpKind.delete ? undefined : { value, contentType };
 }

@@ -10,9 +10,16 @@ import {
   allSteps,
   findRetryOf,
   type Transaction,
+  type TransactionStep,
   TTL_MS_MAX,
 } from '@holdfast/wire';
-import { CostError, ProgramError, verifyPrograms } from '@holdfast/expression';
+import {
+  ASSIGN_VERSION,
+  CostError,
+  findPatchVersion,
+  ProgramError,
+  verifyPrograms,
+} from '@holdfast/expression';
 import { hasSettings, withSettings } from './keyspace-settings.ts';
 import { isSuspect } from '../../base/mislabelled-json.ts';
 import { refuseSuspect } from './mislabelled-puts.ts';
@@ -203,6 +210,14 @@ function proposeTransaction(writes: WriteProposer, write: PendingWrite): void {
     if (!(error instanceof ProgramError || error instanceof CostError)) throw error;
     const code = error instanceof CostError ? 'HF_QUERY_TOO_LARGE' : 'HF_QUERY_INVALID';
     return writes.refuseByLimit(write, { code, detail: error.message });
+  }
+  const { version } = write.replica.proposals;
+  const isTooNew = ({ value, patchFlags = 0 }: TransactionStep): boolean =>
+    findPatchVersion(value, patchFlags) > version;
+  if (version < ASSIGN_VERSION && allSteps(transaction).some(isTooNew)) {
+    const detail =
+      'the write of a model, or the operation assign, needs a newer format: finalize the upgrade of the cluster';
+    return writes.refuseByLimit(write, { code: 'HF_UNSUPPORTED', detail });
   }
   // The records of the cluster are JSON without a type.
   const suspects = allSteps(transaction).filter(

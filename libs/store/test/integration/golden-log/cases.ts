@@ -1,6 +1,6 @@
 /** The sources of the golden log. A recorded case never changes, so anything new needs a new name. */
 import { MUST_MATCH } from '@holdfast/expression';
-import { PatchFlag } from '@holdfast/wire';
+import { PATCHED_PUT, PatchFlag } from '@holdfast/wire';
 import { Resolution } from '../../../src/log/commands/command.ts';
 import {
   answerCheck,
@@ -438,6 +438,25 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
       patch(`[{"op":"increment","path":"${path}","value":0.00001}]`, ['0'], PatchFlag.jsonPatch),
     ),
     patch('[{"op":"increment","path":"/d","value":1e-25}]', ['0'], PatchFlag.jsonPatch),
+  ],
+  'the operation assign': [
+    put([
+      '{"a":1,"note":"x","n":1.50,"o":{"z":[1]},"list":[{"k":1,"u":1},{"k":2}],"map":{"p":{"u":1},"q":{}}}',
+      '{"list":[{"k":3,"u":1}]}',
+    ]),
+    put({ text: '{"u":1}' }, 'text/plain'),
+    patch(
+      '[{"op":"assign","path":"","value":{"a":2,"o":{},"list":[{"k":2},{"k":1}],"map":{"p":{}}},"known":{"members":{"note":true,"o":{},"list":{"items":{"members":{"k":true}}},"map":{"others":{}}}}}]',
+      ['0', '1', 'text', 'new'],
+      PATCHED_PUT,
+    ),
+    ...['{}', '{"others":false}', '{"other":true}'].map((known) =>
+      patch(
+        `[{"op":"assign","path":"/o","value":{"y":1},"known":${known}}]`,
+        ['0', '1'],
+        PatchFlag.jsonPatch,
+      ),
+    ),
   ],
   'the keys of a table': [
     setSchema('{}', [

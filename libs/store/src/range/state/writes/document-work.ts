@@ -250,11 +250,11 @@ export class DocumentWork {
     const isPartial = current !== undefined && !has(PatchFlag.replaces);
     if (current === undefined && !has(PatchFlag.creates))
       return refusal('no-document', 'the key has no value to patch');
-    if (isPartial && !isJsonType(keyText(current.contentType)))
-      return refusal('inapplicable', 'the content type of the value is not JSON');
+    const isDocument = current !== undefined && isJsonType(keyText(current.contentType));
+    if (isPartial && !isDocument) return refusal('inapplicable', 'the content type of the value is not JSON');
     const before = budget.steps;
     const document = yield* patchDocument(
-      current?.value,
+      isDocument ? current.value : undefined,
       given.value,
       value[0],
       loadU32(value, 1),

@@ -13,7 +13,7 @@ from pydantic import AliasChoices, BaseModel, Field, model_validator
 from support import PATIENCE_MS
 from typing_extensions import TypedDict
 
-from holdfast_kv import AsyncClient, Client, HoldfastError, Keyspace
+from holdfast_kv import AsyncClient, Client, HoldfastError, Keyspace, Transaction
 
 
 class Line(BaseModel, frozen=True):
@@ -112,20 +112,46 @@ def test_they_move_with_their_elements(plain: Keyspace[Any]) -> None:
     ]
 
 
-def test_a_rebuilt_value_is_refused(plain: Keyspace[Any]) -> None:
+def test_a_value_that_was_not_read_keeps_them(db: Client, plain: Keyspace[Any]) -> None:
     orders = plain.with_model(Order)
-    order = read(orders)
-    rebuilt = Order(**order.model_dump(by_alias=True))
-    with pytest.raises(HoldfastError, match="would erase cents,"):
-        plain.with_model(Order).set("k", rebuilt)
-    with pytest.raises(HoldfastError, match=r"would erase lines\.\*\.tax,"):
-        orders.set("k", order.model_copy(update={"lines": rebuilt.lines}))
-    with pytest.raises(HoldfastError, match=r"would erase pay\.last4,"):
-        orders.update("k", {"pay": {"kind": "card"}})
+    # As after a round trip through a browser.
+    order = sell(Order.model_validate(STORED))
+
+    def change_twice(tx: Transaction) -> None:
+        tx.set(orders, "k", sell(order))
+        tx.update(orders, "k", {"stock": 1}, returning="new")
+
+    writes: list[Callable[[], object]] = [
+        lambda: orders.set("k", order),
+        lambda: orders.set_many({"k": order}),
+        lambda: orders.update("k", dict(order)),
+        lambda: db.atomic().set(orders, "k", order).commit(),
+        lambda: db.transaction(lambda tx: tx.set(orders, "k", order, keep_ttl=True)),
+        lambda: db.transaction(change_twice),
+        lambda: plain.set("k", sell(read(orders))),
+    ]
+    for write in writes:
+        plain.set("k", STORED)
+        write()
+        assert read(plain) == STORED | {"stock": 1}
+
+
+def test_a_new_element_in_the_place_of_one_with_them_is_refused(plain: Keyspace[Any]) -> None:
+    orders = plain.with_model(Order)
+    order = Order.model_validate(STORED)
+    order.lines[0] = Line(sku="other")
+    with pytest.raises(HoldfastError, match="would erase"):
+        orders.set("k", order)
+    with pytest.raises(HoldfastError, match="would erase"):
+        orders.update("k", {"lines": order.lines})
     assert read(plain) == STORED
-    orders.delete("k")
-    orders.set("k", rebuilt)
-    assert "cents" not in read(plain)
+
+
+def test_what_the_model_knows_is_removed(plain: Keyspace[Any]) -> None:
+    plain.set("k", {"left": 2} | {name: part for name, part in STORED.items() if name != "stock"})
+    order = Order.model_validate(STORED | {"lines": [{"sku": "c"}], "byNumber": {}})
+    plain.with_model(Order).set("k", order)
+    assert read(plain) == STORED | {"lines": [{"sku": "c", "tax": {"rate": None}}], "byNumber": {}}
 
 
 def test_they_do_not_reach_another_keyspace(db: Client, plain: Keyspace[Any]) -> None:
@@ -161,8 +187,8 @@ def test_dataclasses_and_typed_dicts_keep_them(plain: Keyspace[Any], model: Any)
     order = read(orders)
     order.stock = 1
     orders.set("k", order)
-    with pytest.raises(HoldfastError, match="would erase cents,"):
-        orders.set("k", model(**vars(order)))
+    assert read(plain) == STORED | {"stock": 1}
+    orders.set("k", model(**vars(order)))
     assert read(plain) == STORED | {"stock": 1}
 
 
@@ -179,5 +205,7 @@ class Renamed(BaseModel):
 def test_a_member_that_the_model_converts_is_dropped(plain: Keyspace[Any]) -> None:
     plain.set("k", {"cents": 1, "title": "old", "other": True})
     rows = plain.with_model(Renamed)
+    with pytest.raises(HoldfastError, match="would erase"):
+        rows.set("k", Renamed(count=1, name="new"))
     rows.set("k", read(rows).model_copy(update={"name": "new"}))
     assert read(plain) == {"count": 1, "name": "new", "other": True}

@@ -2,11 +2,12 @@ import { execFile } from 'node:child_process';
 import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
-import type { Client } from '@holdfast/client';
+import { type Client, model } from '@holdfast/client';
 import { connect } from '@holdfast/client/node';
 import { type Child, freePorts, httpUrl, until } from '@holdfast/launcher';
 import { PROTOCOL_VERSION_MAX } from '@holdfast/wire';
 import { afterAll, afterEach, beforeAll, describe, expect, it } from 'vitest';
+import { z } from 'zod';
 import { prepareBuild } from '../../../tools/release/prepare-build.ts';
 import { LATEST_RELEASE } from '../../../tools/release/releases.ts';
 import { command } from '../../framework/command.ts';
@@ -22,6 +23,7 @@ const DEADLINE_MS = 5_000;
 const WITH_WAY_BACK = { HOLDFAST_FINALIZE: 'manual' };
 /** The end of the log, when a step has failed. */
 const LOG_CHARACTERS_SHOWN = 30_000;
+const KNOWN = model(z.object({ known: z.int() }));
 const NODES = ['node-1', 'node-2', 'node-3'];
 
 describe(`rolling upgrade from ${LATEST_RELEASE.version} to the checkout`, () => {
@@ -74,11 +76,19 @@ describe(`rolling upgrade from ${LATEST_RELEASE.version} to the checkout`, () =>
   };
 
   const sums: string[] = [];
-  /** Whether an increment has the meaning of the next version. Earlier ones must keep theirs when a log is replayed. */
+  /**
+   * Whether an increment has the meaning of the next version. Earlier ones must keep theirs when a log is replayed. Until then, the write
+   * of a model can be refused, but does no harm.
+   */
   const isNextInEffect = async (): Promise<boolean> => {
     expect(await Promise.all(sums.map((_, i) => readDecimal(db, `decimal/${i}`)))).toEqual(sums);
     sums.push(await incrementDecimal(db, `decimal/${sums.length}`));
-    return sums.at(-1) === 'exact';
+    const isNext = sums.at(-1) === 'exact';
+    await db.keyspace('default').set('model', { known: 1, other: 1 });
+    await Promise.allSettled([db.keyspace('default', KNOWN).set('model', { known: 2 })]);
+    const { value } = (await db.keyspace('default').get('model')) ?? {};
+    expect(value).toEqual({ known: isNext ? 2 : expect.any(Number), other: 1 });
+    return isNext;
   };
 
   /** Clients use the other gateway while one is replaced. */

@@ -136,14 +136,17 @@ async function evolve(seed: number): Promise<void> {
   const createDocument = (fields: Fields): Document => mapFields(fields, (field) => createValue(field, pick));
   const writer = new Prng(seed + 1);
   const choose: typeof pick = (choices) => choices[randomInteger(writer, 0, choices.length - 1)];
-  /** Replaces or updates a row. A refusal fails the test. */
+  /** Replaces or updates a row. The only permitted refusal is that of new elements which would erase the fields of the other version. */
   const write = async (fields: Fields): Promise<void> => {
     const [key, field] = [`row-${randomInteger(writer, 1, ROWS)}`, choose(Object.keys(fields))];
     const document = mapFields(fields, (one) => createValue(one, choose));
     const replaces = choose([true, false, false]) || document[field] === undefined;
-    await (replaces
+    const written = replaces
       ? open(fields).set(key, document)
-      : open(fields).update(key, { [field]: document[field] }));
+      : open(fields).update(key, { [field]: document[field] });
+    await written.catch((error: Error) => {
+      if (!error.message.includes('would erase data: it changes an element of an array')) throw error;
+    });
   };
   const whileWriting = async (fields: Fields, work: Promise<unknown>): Promise<void> => {
     let isRunning = true;
@@ -482,7 +485,7 @@ it('keeps a new field if the old version updates a row, or writes it back', asyn
 });
 
 it(
-  'refuses no write of a running version, and leaves rows that fit the model',
+  'refuses no harmless write of a running version, and leaves rows that fit the model',
   () => fc.assert(fc.asyncProperty(fc.noShrink(fc.nat()), evolve), { numRuns: scaled(12) }),
   TIMEOUT_MS,
 );

@@ -1,7 +1,7 @@
 /** An old version of an application reads and writes the rows of a new one. */
-import { inspect } from 'node:util';
-import { type Client, model } from '@holdfast/client';
-import { afterAll, beforeAll, expect, it } from 'vitest';
+import { inspect, isDeepStrictEqual } from 'node:util';
+import { type Client, model, text } from '@holdfast/client';
+import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { WAYS } from '../../framework/gateway-cluster.ts';
 import { InProcessCluster } from '../../framework/in-process-cluster.ts';
@@ -49,6 +49,7 @@ async function storeAndRead(key: string): Promise<Order> {
 it.for<[string, (key: string, read: Order) => Promise<unknown>]>([
   ['set', (key, read) => orders().set(key, sell(read))],
   ['a change in place', (key, read) => orders().set(key, Object.assign(read, { stock: 1 }))],
+  ['a handle without the model', (key, read) => db.keyspace('default').set(key, sell(read))],
   ['setMany', (key, read) => orders().setMany([[key, sell(read)]])],
   [
     'update',
@@ -87,23 +88,148 @@ it('moves them with the elements of an array, and removes them with their object
   expect(await readStored('moved')).toMatchObject({
     lines: [{ sku: 'd', tax: { rate: null } }, { sku: 'e' }, { sku: 'a', tax: 1 }],
   });
+  await db.keyspace('default').set('moved', STORED);
   await orders().set('moved', { ...read, lines: [b], byName: {} });
   expect(await readStored('moved')).toEqual({ ...STORED, lines: [{ sku: 'b' }], byName: {} });
 });
 
-it.for<[string, (read: Order) => Order]>([
-  ['/cents', (read) => structuredClone(read)],
-  ['/cents', (read) => Order.parse(read)],
-  ['/address/floor', (read) => ({ ...read, address: { city: 'Basel' } })],
-  ['/lines/*/tax', (read) => ({ ...read, lines: read.lines.map(({ sku }) => ({ sku })) })],
-])('refuses a rebuilt value that would erase %s', async ([pointer, rebuild]) => {
-  const value = rebuild(await storeAndRead('rebuilt'));
-  await expect(orders().set('rebuilt', value)).rejects.toThrow(`would erase ${pointer},`);
-  await expect(orders().update('rebuilt', { address: { city: 'Basel' } })).rejects.toThrow('/address/floor');
-  expect(await readStored('rebuilt')).toEqual(STORED);
-  await orders().delete('rebuilt');
-  await orders().set('rebuilt', structuredClone(value));
-  expect(await readStored('rebuilt')).not.toHaveProperty('cents');
+describe.each(WAYS)('a value that has not come from the model, over %s', (way) => {
+  let other: Client;
+  beforeAll(async () => void (other = await cluster.connect(way)));
+  afterAll(() => other.close());
+  const rows = () => other.keyspace('default', model(Order));
+  /** As after a round trip through a browser. */
+  const SOLD = sell(Order.parse(STORED));
+
+  it.for<[string, (key: string, revision: number) => Promise<unknown>]>([
+    ['set', (key) => rows().set(key, SOLD)],
+    ['set with a condition', (key) => rows().set(key, SOLD, { where: 'stock = 2', keepTtl: true })],
+    [
+      'set with a lease',
+      async (key) => rows().set(key, SOLD, { lease: await other.lease({ ttlMs: 86_400_000 }) }),
+    ],
+    ['setMany', (key) => rows().setMany([[key, SOLD]])],
+    ['compareAndSet', (key, ifRevision) => rows().compareAndSet(key, SOLD, { ifRevision })],
+    ['a batch', (key) => other.batch().set(rows(), key, SOLD).send()],
+    ['atomic', (key) => rows().atomic().set(key, SOLD).commit()],
+    ['update', (key) => rows().update(key, { ...SOLD, note: undefined })],
+    ['a transaction', (key) => other.transaction((tx) => tx.in(rows()).set(key, SOLD))],
+    [
+      'a transaction with further changes',
+      (key) =>
+        other.transaction(async (tx) => {
+          tx.in(rows()).set(key, { ...SOLD, stock: 7 });
+          await tx.in(rows()).update(key, { stock: 4 }, { returning: 'new' });
+          tx.in(rows()).set(key, { ...SOLD, stock: 3 });
+          await tx.query('UPDATE default SET stock = stock - 2 WHERE _key = $1 AND cents = 4500', [key]);
+        }),
+    ],
+  ])('keeps the stored members: %s', async ([key, write]) => {
+    await write(key, (await db.keyspace('default').set(key, STORED)).revision);
+    expect(await readStored(key)).toEqual({ ...STORED, stock: 1 });
+  });
+
+  it('removes what the model knows, and pairs the elements that are unchanged', async () => {
+    await db.keyspace('default').set('paired', { ...STORED, note: 'known' });
+    await rows().set('paired', { ...SOLD, lines: [{ sku: 'c' }, { sku: 'e' }, { sku: 'a' }], byName: {} });
+    const lines = [STORED.lines[2], { sku: 'e' }, STORED.lines[0]];
+    expect(await readStored('paired')).toEqual({ ...STORED, stock: 1, lines, byName: {} });
+  });
+
+  it('is refused if it changes an element with such members', async () => {
+    await db.keyspace('default').set('refused', STORED);
+    const lines = [{ sku: 'other' }, ...SOLD.lines.slice(1)];
+    const refusal = {
+      code: 'HF_PATCH_FAILED',
+      outcome: 'not_applied',
+      message: expect.stringContaining('erase'),
+    };
+    await expect(rows().set('refused', { ...SOLD, lines })).rejects.toMatchObject(refusal);
+    await expect(rows().update('refused', { lines })).rejects.toMatchObject(refusal);
+    const inTransaction = other.transaction((tx) => tx.in(rows()).set('refused', { ...SOLD, lines }));
+    await expect(inTransaction).rejects.toMatchObject(refusal);
+    expect(await readStored('refused')).toEqual(STORED);
+  });
+
+  it('starts afresh after a deletion in its transaction', async () => {
+    await db.keyspace('default').set('afresh', STORED);
+    await other.transaction((tx) => {
+      tx.in(rows()).delete('afresh');
+      tx.in(rows()).set('afresh', SOLD);
+    });
+    expect(await readStored('afresh')).toEqual(JSON.parse(JSON.stringify(SOLD)));
+  });
+
+  it('has the content type and the expiry of a put, and replaces any value', async () => {
+    const { name } = await other.keyspaces.create(`expiring-${way.slice(0, 4)}`, { defaultTtlMs: 1e9 });
+    const expiring = other.keyspace(name, model(Order));
+    await other.keyspace(name, text).set('k', 'no JSON', { ttlMs: 'never' });
+    await expiring.set('k', SOLD, { keepTtl: true });
+    expect(await expiring.get('k')).not.toHaveProperty('expiresAtMs');
+    await expiring.set('k', SOLD, { contentType: 'application/order+json' });
+    expect(await expiring.get('k')).toMatchObject({
+      value: SOLD,
+      contentType: 'application/order+json',
+      expiresAtMs: expect.any(Number),
+    });
+  });
+
+  it('is checked against a schema and a unique index together with them', async () => {
+    const { name } = await other.keyspaces.create(`unique-${way.slice(0, 4)}`);
+    await other.query(`CREATE UNIQUE INDEX by_price ON "${name}" (stock, cents)`);
+    await other.schemas.set(name, { type: 'object', required: ['cents'] });
+    await other.keyspace(name).setMany([
+      ['a', STORED],
+      ['b', { ...STORED, stock: 3 }],
+    ]);
+    const checked = other.keyspace(name, model(Order));
+    await checked.set('a', SOLD);
+    await expect(checked.set('b', SOLD)).rejects.toMatchObject({ code: 'HF_NOT_UNIQUE' });
+    await expect(checked.set('c', SOLD)).rejects.toMatchObject({ code: 'HF_SCHEMA_VIOLATION' });
+  });
+
+  it('keeps them in a leaderless keyspace', async () => {
+    const replication = { mode: 'leaderless', factor: 1 } as const;
+    const { name } = await other.keyspaces.create(`loose-${way.slice(0, 4)}`, { replication });
+    await other.keyspace(name, model(Order)).set('k', SOLD);
+    await other.keyspace(name).set('k', STORED);
+    await other.keyspace(name, model(Order)).set('k', SOLD);
+    expect((await other.keyspace(name).get('k'))?.value).toEqual({ ...STORED, stock: 1 });
+  });
+});
+
+const Tree: z.ZodType = z.lazy(() => z.object({ note: z.string().optional(), left: Tree.optional() }));
+it.for<[string, z.ZodType, stored: unknown, written: unknown, result: unknown]>([
+  [
+    'a recursive model',
+    Tree,
+    { left: { left: { note: 'a', x: 1 } } },
+    { left: { left: {} } },
+    { left: { left: { x: 1 } } },
+  ],
+  ['a loose object', z.looseObject({ a: z.object({}) }), { a: { x: 1 }, y: 1 }, { a: {} }, { a: { x: 1 } }],
+  ['a field of any type', z.object({ a: z.unknown() }), { a: { x: 1 }, y: 1 }, { a: {} }, { a: {}, y: 1 }],
+  ['a tuple', z.tuple([z.int(), z.object({})]), [1, { x: 1 }], [2, {}], [2, { x: 1 }]],
+  [
+    'a union',
+    z.union([z.object({ a: z.int() }), z.object({ b: z.int() })]),
+    { a: 1, x: 1 },
+    { b: 1 },
+    { b: 1, x: 1 },
+  ],
+  ['a strict object', z.strictObject({}), { x: 1 }, {}, { x: 1 }],
+  [
+    'code that could read them',
+    z.preprocess((own) => own, z.object({ a: z.int() })),
+    { a: 1, x: 1 },
+    { a: 2 },
+    { a: 1, x: 1 },
+  ],
+])('knows the members of %s', async ([key, schema, stored, written, result]) => {
+  await db.keyspace('default').set(key, stored);
+  const [outcome] = await Promise.allSettled([db.keyspace('default', model(schema)).set(key, written)]);
+  expect(await readStored(key)).toEqual(result);
+  expect(outcome.status).toBe(isDeepStrictEqual(stored, result) ? 'rejected' : 'fulfilled');
 });
 
 it('shows them neither in JSON, nor in a log, nor in another keyspace', async () => {

@@ -50,7 +50,8 @@ export {
 export { Batch } from './api/batch.ts';
 export { Client } from './api/client.ts';
 export { bytes, type Codec, json, type JsonOptions, text } from './api/codec.ts';
-export { model, type ModelSchema } from './api/model.ts';
+export { model } from './api/model.ts';
+export type { ModelSchema } from './api/zod-schema.ts';
 export type { Election, Leader } from './api/coordination/election.ts';
 export type { Lease } from './api/coordination/lease.ts';
 export type { FeedEvent, Feeds, FeedValue, ListedBody, NewFeed } from './api/coordination/feeds.ts';

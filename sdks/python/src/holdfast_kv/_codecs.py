@@ -2,6 +2,7 @@
 
 import json
 import math
+import re
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -10,14 +11,16 @@ from functools import partial
 from typing import Any, Generic, Self, TypeVar
 
 from ._errors import bad_request, stored_value_error
+from ._known_members import describe_known
 from ._model_fields import check_model, find_difference
 from ._models import check_instance, dump, load
-from ._unknown_members import Addition, Layout, ReadLog, carry_unknown, list_additions
+from ._unknown_members import Addition, carry_unknown, is_carrier, list_additions
 
 T = TypeVar("T")
 
 # Most unknown members that a write tests one by one.
 _TRIED_MEMBERS_MAX = 100
+_JSON_TYPE = re.compile(r"[^;]*[/+]json *(;|$)", re.IGNORECASE)
 
 
 @dataclass(frozen=True)
@@ -33,23 +36,17 @@ class Codec(Generic[T]):
 class ModelCodec(Codec[T]):
     model: Any
     keyspace: str = ""
-    log: ReadLog | None = None
 
-    def read(self, key: bytes, data: bytes) -> T:
+    def read(self, data: bytes) -> T:
         """Like `decode`, but the value carries the members that its model does not know."""
         value: T = self.decode(data)
         # A validator can have changed the document that it was given.
-        layout = carry_unknown(decode_json(data, keeps_digits=True), value, self.keyspace)
-        if self.log is not None:
-            self.log.record(self.keyspace, key, self.model, layout)
+        carry_unknown(decode_json(data, keeps_digits=True), value, self.keyspace)
         return value
 
-    def find_layout(self, key: bytes | None) -> Layout | None:
-        return None if self.log is None or key is None else self.log.find(self.keyspace, key, self.model)
 
-
-def for_keyspace(codec: Codec[T], keyspace: str, log: ReadLog) -> Codec[T]:
-    return replace(codec, keyspace=keyspace, log=log) if isinstance(codec, ModelCodec) else codec
+def for_keyspace(codec: Codec[T], keyspace: str) -> Codec[T]:
+    return replace(codec, keyspace=keyspace) if isinstance(codec, ModelCodec) else codec
 
 
 class LongFloat(float):
@@ -174,23 +171,42 @@ def check_finite(value: Any, subject: str) -> None:
             check_finite(part, subject)
 
 
-def encode_value(codec: Codec[T], value: T, key: bytes | None = None) -> bytes:
+def encode_value(codec: Codec[T], value: T) -> bytes:
+    return _encode_known(codec, value, codec.keyspace if isinstance(codec, ModelCodec) else "")[0]
+
+
+def encode_put(codec: Codec[T], value: T, keyspace: str, options: dict[str, Any]) -> tuple[bytes, bool]:
+    """The body of a put, and whether it is a JSON Patch that keeps the members unknown to the model."""
+    data, known = _encode_known(codec, value, keyspace)
+    if (
+        known is True
+        or options.get("if_absent")
+        or not _JSON_TYPE.match(options.get("content_type", codec.content_type))
+    ):
+        return data, False
+    return b'[{"op":"assign","path":"","value":%b,"known":%b}]' % (data, _dumps(known).encode()), True
+
+
+def _encode_known(codec: Codec[T], value: T, keyspace: str) -> tuple[bytes, Any]:
+    """The value with the unknown members that it carries, and what its model knows."""
     try:
         data = codec.encode(value)
-        if not isinstance(codec, ModelCodec):
-            return data
+        if not (isinstance(codec, ModelCodec) or (codec is JSON and is_carrier(value, keyspace))):
+            return data, True
+        model = codec.model if isinstance(codec, ModelCodec) else type(value)
         document = decode_json(data, keeps_digits=True)
-        additions = list_additions(value, document, codec.keyspace, codec.find_layout(key))
-        if not additions:
-            return data
-        _add_unknown(codec.model, value, document, additions)
-        return encode_json(document)
+        additions = list_additions(value, document, keyspace)
+        converted = _add_unknown(model, value, document, additions) if additions else []
+        return encode_json(document) if additions else data, describe_known(model, document, converted)
     except (TypeError, ValueError) as error:
         raise bad_request(f"the value cannot be written as {codec.content_type}: {error}") from error
 
 
-def _add_unknown(model: Any, value: Any, document: Any, additions: list[Addition]) -> None:
-    """A member that changes what the model reads is known to it, as when a validator converts an old name."""
+def _add_unknown(model: Any, value: Any, document: Any, additions: list[Addition]) -> list[str]:
+    """Returns the names of the members that it has left out, because they change what the model reads.
+
+    Such a member is known to the model, as when a validator converts an old name.
+    """
 
     def try_adding(some: list[Addition]) -> bool:
         for target, path, member in some:
@@ -203,12 +219,11 @@ def _add_unknown(model: Any, value: Any, document: Any, additions: list[Addition
         return False
 
     if try_adding(additions):
-        return
+        return []
     paths = dict.fromkeys(addition.path for addition in additions)
     if len(paths) > _TRIED_MEMBERS_MAX:
         raise ValueError("the model would read it differently with its other stored members; use patch")
-    for path in paths:
-        try_adding([addition for addition in additions if addition.path == path])
+    return [path[-1] for path in paths if not try_adding([each for each in additions if each.path == path])]
 
 
 def encode_model(model: Any, value: Any) -> bytes:

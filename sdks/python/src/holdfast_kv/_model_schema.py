@@ -8,9 +8,9 @@ from typing import Any
 
 from ._codecs import snapshot
 from ._errors import bad_request
+from ._model_code import has_model_code
 from ._model_fields import find_difference, is_generating
 from ._models import SetElements, dump
-from ._updates import has_model_code
 
 _DERIVES_VALUES = "holdfast:derives-values"
 """Ends the `$comment` of a model whose code can find another value for a missing field than its default."""

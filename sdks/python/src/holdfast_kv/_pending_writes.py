@@ -61,7 +61,7 @@ class PendingWrites:
 
 def is_relative(step: Step) -> bool:
     """Whether the result of a step depends on the value before it."""
-    return step["op"] not in ("put", "delete")
+    return step["op"] not in ("put", "delete") or "patch" in step
 
 
 def find_replaced(steps: Sequence[Step]) -> Step | None:

@@ -8,7 +8,7 @@ from typing import Any, Literal, TypeAlias, TypeVar
 from urllib.parse import quote
 from uuid import UUID
 
-from ._codecs import Codec, encode_json, parse_response
+from ._codecs import Codec, encode_json, encode_put, parse_response
 from ._errors import HoldfastError, Outcome, bad_request, parse_problem, protocol_error
 from ._http import REFUSAL_STATUSES, ExchangeError, HttpResponse
 from ._options import Fence, Key
@@ -279,12 +279,13 @@ def step(op: str | None, keyspace: str, key: Key, **members: Any) -> dict[str, A
     return present(op=op, keyspace=keyspace, key_base64url=encode_key(key), **members)
 
 
-def put_step(
-    keyspace: str, key: Key, codec: Codec[T], data: bytes, options: dict[str, Any]
-) -> dict[str, Any]:
-    content = b64encode(data).decode()
-    content_type = options.get("content_type", codec.content_type)
-    return step("put", keyspace, key, base64=content, content_type=content_type, **expiry_members(options))
+def put_step(keyspace: str, key: Key, codec: Codec[T], value: T, options: dict[str, Any]) -> dict[str, Any]:
+    data, is_patch = encode_put(codec, value, keyspace, options)
+    content = {
+        "base64": b64encode(data).decode(),
+        "content_type": options.get("content_type", codec.content_type),
+    }
+    return step("put", keyspace, key, **content, patch=is_patch or None, **expiry_members(options))
 
 
 def patch_step(keyspace: str, key: Key, patch: Patch, options: dict[str, Any]) -> dict[str, Any]:

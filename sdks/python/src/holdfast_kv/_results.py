@@ -50,7 +50,7 @@ class Item(Generic[T]):
         """The value, which is decoded on access, so that an unreadable one does not end a scan."""
         try:
             if isinstance(self._codec, ModelCodec):
-                value: T = self._codec.read(self.key_bytes, self.data)
+                value: T = self._codec.read(self.data)
                 return value
             return self._codec.decode(self.data)
         except ValueError as error:

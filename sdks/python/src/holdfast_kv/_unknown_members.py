@@ -1,22 +1,19 @@
 """The members of a stored document that a model does not read, such as the fields of a newer version.
 
-Each object that had some carries them, unseen by comparisons and dumps, so that a write can put them back.
+The cluster keeps them by itself, except in an element of a list that has changed. So each object that had
+some carries them, unseen by comparisons and dumps, and a write puts them back.
 """
 
 import dataclasses
-from collections import OrderedDict, deque
+from collections import deque
 from collections.abc import Iterator, Mapping, Set
 from contextlib import suppress
-from typing import Any, NamedTuple, Self, TypeAlias
+from typing import Any, NamedTuple, TypeAlias
 
 from ._model_fields import list_fields, list_parts
 from ._models import is_pydantic
 
 Path: TypeAlias = tuple[str, ...]
-Layout: TypeAlias = dict[Path, tuple[int, str]]
-"""By the path of objects with unknown members: their number, and one member. Elements of lists share `*`."""
-
-_LOGGED_KEYS_MAX = 50_000
 # The step into a set, whose elements cannot be paired with those of the stored array.
 _ANY_ELEMENT = "{*}"
 
@@ -31,11 +28,10 @@ class Addition(NamedTuple):
 
 class _Origin(NamedTuple):
     # The members are written only there, because a model can also serve to hide fields from a copy.
-    # None: it is not known, so a write is refused.
+    # None: it is not known, so they are written nowhere.
     keyspace: str | None
     members: dict[str, Any]
-    # Only of a whole document: its layout, and the origins of those objects that cannot carry their own.
-    layout: Layout | None = None
+    # Only of a whole document: the origins of those objects that cannot carry their own.
     others: tuple[tuple[Any, Any], ...] = ()
 
 
@@ -51,81 +47,37 @@ class _Attributes(dict[str, Any]):
     origin: _Origin
 
 
-class ReadLog:
-    """The keys in which a client has last read unknown members.
-
-    A value that was built field by field does not carry them, so only this shows what its write would erase.
-    """
-
-    def __init__(self) -> None:
-        self._entries: OrderedDict[tuple[str, bytes], tuple[Any, Layout]] = OrderedDict()
-
-    def __deepcopy__(self, _: object) -> Self:
-        return self
-
-    def record(self, keyspace: str, key: bytes, model: Any, layout: Layout) -> None:
-        self.forget(keyspace, key)
-        if layout:
-            self._entries[keyspace, key] = model, layout
-        if len(self._entries) > _LOGGED_KEYS_MAX:
-            self._entries.popitem(last=False)
-
-    def find(self, keyspace: str, key: bytes, model: Any) -> Layout | None:
-        reader, layout = self._entries.get((keyspace, key), (None, None))
-        return layout if reader == model else None
-
-    def forget(self, keyspace: str, key: bytes) -> None:
-        self._entries.pop((keyspace, key), None)
-
-
-def carry_unknown(stored: Any, read: Any, keyspace: str | None) -> Layout:
+def carry_unknown(stored: Any, read: Any, keyspace: str | None) -> None:
     """Attaches to the result of a model what that has dropped of the stored document."""
-    layout: Layout = {}
-    found = []
-    for own, document, path, known in _list_objects(read, stored, ()):
-        members = {name: part for name, part in document.items() if name not in known}
-        found.append((own, path, _Origin(keyspace, members)))
-        if members:
-            layout[path] = layout.get(path, (0, ""))[0] + 1, next(iter(members))
-    if layout:
+    found = [
+        (own, path, _Origin(keyspace, members))
+        for own, document, path, known in _list_objects(read, stored, ())
+        if (members := {name: part for name, part in document.items() if name not in known})
+    ]
+    if found:
         others = tuple(
             (own, origin)
             for own, path, origin in found
-            if path in layout and _ANY_ELEMENT not in path and not _attach(own, origin)
+            if _ANY_ELEMENT not in path and not _attach(own, origin)
         )
-        root = _get_origin(read) or _Origin(keyspace, {})
-        _attach(read, root._replace(layout=layout, others=others))
-    return layout
+        _attach(read, (_get_origin(read) or _Origin(keyspace, {}))._replace(others=others))
 
 
-def list_additions(value: Any, document: Any, keyspace: str, logged: Layout | None) -> list[Addition]:
-    """The members that the objects of a value carry. `document` is its JSON form, and has the targets.
+def is_carrier(value: Any, keyspace: str) -> bool:
+    """Whether a model has read the value, or the one of which it is a copy, with unknown members."""
+    return (origin := _get_origin(value)) is not None and origin.keyspace == keyspace
 
-    Raises `ValueError` if a new object takes the place of one with unknown members.
-    """
-    root = _get_origin(value)
-    if root is None or root.layout is None or root.keyspace not in (keyspace, None):
-        root = _Origin(keyspace, {}, logged)
-    others = {id(own): origin for own, origin in root.others}
-    additions: list[Addition] = []
-    carriers: dict[Path, int] = {}
-    created: set[Path] = set()
-    for own, target, path, known in _list_objects(value, document, ()):
-        origin = _get_origin(own) or others.get(id(own))
-        if origin is None or origin.keyspace != keyspace:
-            created.add(path)
-        elif origin.members:
-            carriers[path] = carriers.get(path, 0) + 1
-            unknown = (name for name in origin.members if name not in known and name not in target)
-            additions += (Addition(target, (*path, name), origin.members[name]) for name in unknown)
-    for path, (count, example) in (root.layout or {}).items():
-        if path in created and carriers.get(path, 0) < count:
-            raise ValueError(
-                f"it would erase {'.'.join((*path, example))}, which was stored at the last read and which "
-                "the model does not know: write the object that get returned, or its model_copy, or use "
-                "patch. To erase it, write without the model"
-            )
-    return additions
+
+def list_additions(value: Any, document: Any, keyspace: str) -> list[Addition]:
+    """The members that the objects of a value carry. `document` is its JSON form, and has the targets."""
+    others = {id(own): origin for own, origin in (_get_origin(value) or _Origin(None, {})).others}
+    return [
+        Addition(target, (*path, name), member)
+        for own, target, path, known in _list_objects(value, document, ())
+        if (origin := _get_origin(own) or others.get(id(own))) and origin.keyspace == keyspace
+        for name, member in origin.members.items()
+        if name not in known and name not in target
+    ]
 
 
 def _attach(own: Any, origin: _Origin) -> bool:

@@ -15,11 +15,12 @@ from decimal import Decimal
 from enum import Enum
 from functools import lru_cache
 from itertools import starmap
-from types import UnionType
-from typing import Any, Literal, TypeAlias, TypedDict, Union, cast, get_args, get_origin
+from typing import Any, Literal, TypeAlias, TypedDict, cast, get_args, get_origin
 
 from ._codecs import Codec, ModelCodec, decode_json, encode_json, encode_model, snapshot
 from ._errors import bad_request
+from ._known_members import describe_known
+from ._model_code import has_code_around, has_model_code, reads_other_members
 from ._model_fields import (
     find_difference,
     has_fields,
@@ -33,27 +34,25 @@ from ._unknown_members import list_additions
 
 # The name of a step of a transaction, and its body.
 Patch: TypeAlias = tuple[Literal["merge", "patch"], bytes]
-# The validators of the types in these modules take `info`, but know nothing of the models that use them.
-_TYPE_LIBRARIES = ("pydantic.types", "pydantic_extra_types.")
 
 
-def encode_update(codec: Codec[Any], key: bytes, members: dict[str, Any], creates: bool | None) -> Patch:
+def encode_update(codec: Codec[Any], members: dict[str, Any], creates: bool | None) -> Patch:
     if not isinstance(codec, ModelCodec):
         return "merge", encode_json(members)
     try:
-        if _has_code_around(codec.model):
+        if has_code_around(codec.model):
             raise ValueError("the model checks or converts the value as a whole; use set")
         match list_choices(codec.model):
-            case [model] if _reads_other_members(model):
+            case [model] if reads_other_members(model):
                 raise ValueError("the model can prefer other stored members to those of its fields; use set")
             case [model] if has_fields(model):
                 given = _to_stored_names(model, members)
                 if creates and (missing := _name_missing(model, given)):
                     raise ValueError(f"with create, it needs all the fields, and lacks {missing}")
-                return "patch", encode_json(_assign(codec, key, model, given))
+                return "patch", encode_json(_assign(codec, model, given))
             case [model] if (get_origin(model) or model) in (dict, Mapping):
-                converted = _keep_unknown(codec, key, members, _convert(model, members))
-                return "patch", encode_json([_add(_pointer(name), part) for name, part in converted.items()])
+                assignments = _to_assignments(codec, model, members, _convert(model, members))
+                return "patch", encode_json(list(assignments.values()))
         raise ValueError("the model is not one class with fields; use set")
     except (TypeError, ValueError) as error:
         raise bad_request(f"the update does not fit its model: {error}") from error
@@ -91,7 +90,7 @@ def _is_generated(kinds: Sequence[Any], steps: list[str]) -> bool:
     return False
 
 
-def _assign(codec: ModelCodec[Any], key: bytes, model: Any, given: dict[str, Any]) -> list[dict[str, Any]]:
+def _assign(codec: ModelCodec[Any], model: Any, given: dict[str, Any]) -> list[dict[str, Any]]:
     """The operations that replace some fields of a document. `given` has their stored names."""
     fields, operations = list_fields(model), []
     if fields.keys() - given.keys():
@@ -100,13 +99,13 @@ def _assign(codec: ModelCodec[Any], key: bytes, model: Any, given: dict[str, Any
                 f"{model.__name__} checks or converts its fields together, so pass all of them, or use set"
             )
         model = _restrict(model, frozenset(given))
-    converted = _keep_unknown(codec, key, given, _convert(model, given))
+    assignments = _to_assignments(codec, model, given, _convert(model, given))
     for name in given:
         others = (
             [other for other in fields[name].other_members if other not in fields] if name in fields else []
         )
-        if name in converted:
-            operations.append(_add(_pointer(name), converted[name]))
+        if name in assignments:
+            operations.append(assignments[name])
         else:
             # The model omits the field, whose value is the default.
             others.append(name)
@@ -119,14 +118,19 @@ def _assign(codec: ModelCodec[Any], key: bytes, model: Any, given: dict[str, Any
     return operations
 
 
-def _keep_unknown(
-    codec: ModelCodec[Any], key: bytes, given: dict[str, Any], converted: dict[str, Any]
-) -> dict[str, Any]:
-    """Adds the unknown members of nested objects. Those of the document itself stay where they are."""
-    layout = {path: entry for path, entry in (codec.find_layout(key) or {}).items() if path}
-    for target, path, member in list_additions(given, converted, codec.keyspace, layout):
+def _to_assignments(
+    codec: ModelCodec[Any], model: Any, given: dict[str, Any], converted: dict[str, Any]
+) -> dict[str, dict[str, Any]]:
+    """For each member, the operation that replaces it and keeps the unknown members of its objects."""
+    for target, path, member in list_additions(given, converted, codec.keyspace):
         target[path[-1]] = member
-    return converted
+    assignments = {}
+    for name, part in converted.items():
+        whole = describe_known(model, {name: part}, ())
+        known = whole is True or whole.get("members", {}).get(name, whole.get("others", True))
+        added = _add(_pointer(name), part)
+        assignments[name] = added if isinstance(known, bool) else added | {"op": "assign", "known": known}
+    return assignments
 
 
 def _convert(model: Any, members: dict[str, Any]) -> dict[str, Any]:
@@ -254,81 +258,6 @@ def _keeps_extras(model: Any) -> bool:
 def _list_computed(model: Any) -> list[str]:
     computed = model.model_computed_fields if is_pydantic(model) else {}
     return [each for name, info in computed.items() for each in (name, info.alias or name)]
-
-
-def _reads_other_members(model: Any) -> bool:
-    """Whether the model gets the stored document before its fields do, or reads one from a nested path."""
-    if not is_pydantic(model):
-        return False
-    decorators = model.__pydantic_decorators__
-    validators = (*decorators.model_validators.values(), *decorators.root_validators.values())
-    aliases = [getattr(field.validation_alias, "choices", ()) for field in model.model_fields.values()]
-    has_path = any(len(getattr(choice, "path", ())) > 1 for choices in aliases for choice in choices)
-    return has_path or any(validator.info.mode != "after" for validator in validators)
-
-
-@lru_cache(maxsize=256)
-def has_model_code(model: Any) -> bool:
-    """Whether the model runs code that can see more than one of its fields."""
-    if not is_pydantic(model):
-        # A dataclass of pydantic validates in its constructor, which needs all the fields.
-        origin = get_origin(model) or model
-        return hasattr(origin, "__post_init__") or hasattr(origin, "__pydantic_validator__")
-    decorators = model.__pydantic_decorators__
-    if decorators.model_validators or decorators.root_validators or decorators.model_serializers:
-        return True
-    # pydantic adds a `model_post_init` of its own to a model with private attributes.
-    hooks = [vars(base).get(name) for base in model.__mro__[:-1] for name in ("__init__", "model_post_init")]
-    if any(hook and not hook.__module__.startswith(("pydantic.", "sqlmodel.", "typing")) for hook in hooks):
-        return True
-    return _reads_other_fields(model)
-
-
-def _reads_other_fields(model: Any) -> bool:
-    """Looks for a validator that takes `info`, or a default factory that takes the data.
-
-    The core schema has them in one form, whether they come from a decorator, an annotation or a custom type.
-    """
-    root = model.__pydantic_core_schema__
-    definitions = {each["ref"]: each for each in root.get("definitions", ())}
-    pending: list[Any] = [root["schema"] if definitions else root]
-    while pending:
-        match pending.pop():
-            case {"type": "with-info", "function": function}:
-                if not str(getattr(function, "__module__", "")).startswith(_TYPE_LIBRARIES):
-                    return True
-            case {"default_factory_takes_data": True}:
-                return True
-            case {"type": "model", "cls": nested} if nested is not model:
-                # The validators of a nested model see only the fields of that model.
-                pass
-            case {"type": "definition-ref", "schema_ref": reference}:
-                pending.append(definitions.pop(reference, None))
-            case {"type": "default", "schema": inner}:
-                pending.append(inner)
-            case dict(parts):
-                pending += parts.values()
-            case list(parts) | tuple(parts):
-                pending += parts
-    return False
-
-
-def _has_code_around(kind: Any) -> bool:
-    """Whether one of the wrappers that `list_choices` removes has a validator or a serializer."""
-    if inner := getattr(kind, "__supertype__", None) or getattr(kind, "__value__", None):
-        return _has_code_around(inner)
-    if is_pydantic(kind) and kind.__pydantic_root_model__:
-        inner = kind.model_fields["root"].annotation
-        return has_model_code(kind) or _has_root_code(kind) or _has_code_around(inner)
-    if hasattr(kind, "__metadata__"):
-        return any(hasattr(part, "func") for part in kind.__metadata__) or _has_code_around(get_args(kind)[0])
-    return get_origin(kind) in (Union, UnionType) and any(map(_has_code_around, get_args(kind)))
-
-
-def _has_root_code(model: Any) -> bool:
-    decorators = model.__pydantic_decorators__
-    is_annotated = any(hasattr(part, "func") for part in model.model_fields["root"].metadata)
-    return is_annotated or bool(decorators.field_validators or decorators.field_serializers)
 
 
 def _pointer(name: str) -> str:

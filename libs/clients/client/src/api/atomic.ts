@@ -354,7 +354,7 @@ export class AtomicSteps<T> {
 
   /** Its result is a {@link Written}. */
   delete(key: Key): this {
-    return this.#add({ kind: OpKind.delete, key: this.#requests.forget(keyBytes(key)) }, written);
+    return this.#add({ kind: OpKind.delete, key: keyBytes(key) }, written);
   }
 
   /** Its result is a {@link Counted}. */

@@ -53,7 +53,6 @@ import { type Activity, Session } from './coordination/session.ts';
 import { ContentTypes } from './content-type.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
 import { InteractiveTransactions, Transaction } from './interaction.ts';
-import { ReadLog } from './unknown-members.ts';
 import { KeyOperationMapper } from './key-operation-mapper.ts';
 import { Keyspace } from './keyspace.ts';
 
@@ -97,7 +96,6 @@ export class Client {
   readonly #pages: PageRunner;
   readonly #session: Session;
   readonly #contentTypes = new ContentTypes();
-  readonly #readLog = new ReadLog();
   /** The members of the cluster, and changes to them. */
   readonly cluster: Cluster;
   /** Creates, lists, changes and deletes keyspaces. */
@@ -177,7 +175,7 @@ export class Client {
   /** A keyspace with the value type of the codec. */
   keyspace<T>(name: string, codec: Codec<T>): Keyspace<T>;
   keyspace<T>(name: string, codec: Codec<T> = json<T>()): Keyspace<T> {
-    const requests = new KeyOperationMapper(userKeyspace(name), codec, this.#contentTypes, this.#readLog);
+    const requests = new KeyOperationMapper(userKeyspace(name), codec, this.#contentTypes);
     return new Keyspace(this.#transport, requests, this.#session);
   }
 

@@ -93,6 +93,11 @@ function jsonCodec(bigint: boolean): Codec<unknown> {
   };
 }
 
+/** Whether it is a result of {@link json}. */
+export function isPlainJson(codec: unknown): codec is Codec<unknown> {
+  return codec === JSON_CODEC || codec === BIGINT_JSON_CODEC;
+}
+
 /** These return new bytes for each value. Any other codec can return a buffer that the application reuses. */
 const ALLOCATING_CODECS: ReadonlySet<unknown> = new Set([text, JSON_CODEC, BIGINT_JSON_CODEC]);
 

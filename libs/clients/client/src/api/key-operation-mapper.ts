@@ -17,15 +17,16 @@ import {
   type ElementChange,
   encodeSetChange,
   HoldfastError,
-  KEEP_TTL,
+  isJsonType,
   OpKind,
   type Outcome,
   type ScanRowsReader,
   type StepResult,
+  toPutFlags,
 } from '@holdfast/wire';
 import { arrayOf, check, string } from './arguments/rules.ts';
-import { bytes, type Codec, encodeValue } from './codec.ts';
-import { forKey, forKeyspace, type ModelCodec, TO_JSON_PATCH } from './model.ts';
+import { bytes, type Codec, encodeValue, isPlainJson } from './codec.ts';
+import { encodeCarrier, forKeyspace, type ModelCodec, TO_JSON_PATCH, TO_PUT } from './model.ts';
 import type { ContentTypes } from './content-type.ts';
 import { toFence, toLeaseId } from './coordination/coordinated-parts.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
@@ -43,7 +44,6 @@ import type {
 import { type Watch, watchStream, type WatchStreamOptions } from './watch-stream.ts';
 import { encodeCondition, encodePatch } from './patch.ts';
 import type { Row } from './scan.ts';
-import type { ReadLog } from './unknown-members.ts';
 import { fillValue, readValue } from './unreadable-value.ts';
 
 /** A write that can also be a step of a transaction. */
@@ -55,10 +55,11 @@ export function toConsistency({ consistency }: Pick<ReadOptions, 'consistency'>)
   return consistency === undefined ? undefined : Consistency[consistency];
 }
 
-function keepTtl({ ttlMs, lease }: SetOptions): number {
+function keepsTtl({ keepTtl, ttlMs, lease }: SetOptions): boolean {
+  if (keepTtl !== true) return false;
   if (lease !== undefined) throw badRequest('keepTtl and lease exclude each other');
   if (ttlMs !== undefined) throw badRequest('keepTtl and ttlMs exclude each other');
-  return KEEP_TTL;
+  return true;
 }
 
 const strings = arrayOf(string);
@@ -77,12 +78,10 @@ export class KeyOperationMapper<T> {
   readonly keyspace: string;
   readonly #codec: ModelCodec<T>;
   readonly #contentTypes: ContentTypes;
-  readonly #readLog: ReadLog;
 
-  constructor(keyspace: string, codec: Codec<T>, contentTypes: ContentTypes, readLog: ReadLog) {
+  constructor(keyspace: string, codec: Codec<T>, contentTypes: ContentTypes) {
     this.keyspace = keyspace;
-    this.#codec = forKeyspace(codec, keyspace, readLog);
-    this.#readLog = readLog;
+    this.#codec = forKeyspace(codec, keyspace);
     this.#contentTypes = contentTypes;
   }
 
@@ -91,19 +90,16 @@ export class KeyOperationMapper<T> {
   }
 
   with<U>(codec: Codec<U>): KeyOperationMapper<U> {
-    return new KeyOperationMapper(this.keyspace, codec, this.#contentTypes, this.#readLog);
+    return new KeyOperationMapper(this.keyspace, codec, this.#contentTypes);
   }
 
-  /** Notes that a key has no value, or is about to lose it, so that its next write has no unknown members to keep. */
-  forget(key: Uint8Array): Uint8Array {
-    this.#readLog.forget(this.keyspace, key);
-    return key;
-  }
-
-  #encodeAt(key: Uint8Array, value: T): Uint8Array {
-    const codec = forKey(this.#codec, key);
-    if (codec === this.#codec) this.forget(key);
-    return encodeValue(codec, value);
+  /** @param keepsMembers false if the write can replace no document */
+  #encodePut(value: T, keepsMembers: boolean): { readonly value: Uint8Array; readonly isPatch: boolean } {
+    const codec = this.#codec;
+    const put = keepsMembers ? codec[TO_PUT]?.(value) : undefined;
+    if (put !== undefined) return put;
+    const carrier = isPlainJson(codec) ? encodeCarrier(codec, value, this.keyspace) : undefined;
+    return { value: carrier ?? encodeValue(codec, value), isPatch: false };
   }
 
   /** The encoded value, for a check. */
@@ -111,7 +107,7 @@ export class KeyOperationMapper<T> {
 
   /** The result of a read in a transaction. */
   readonly stepItem = (result: StepResult, key: Uint8Array, outcome?: Outcome): StoredItem<T> | undefined => {
-    if (!result.found) return void this.forget(key);
+    if (!result.found) return undefined;
     const { revision, expiresAtMs, lease } = result;
     const item = {
       value: undefined as T | undefined,
@@ -134,24 +130,29 @@ export class KeyOperationMapper<T> {
     deadlineMs: options.deadlineMs,
   });
 
-  readonly set = (key: Uint8Array, value: T, options: SetOptions): StepWrite<PutOperation> => ({
-    kind: OpKind.put,
-    keyspace: this.keyspace,
-    key,
-    value: this.#encodeAt(key, value),
-    contentType: this.#contentTypes.encode(options.contentType ?? this.#codec.contentType),
-    ttlMs: options.ttlMs,
-    patchFlags: options.keepTtl === true ? keepTtl(options) : undefined,
-    where: options.where === undefined ? undefined : encodeCondition(options.where, this.keyspace),
-    fence: options.fence && toFence(options.fence),
-    lease: toLeaseId(options.lease),
-    returnExisted: options.returnExisted,
-    idempotencyKey: idempotencyKeyBytes(options.idempotencyKey),
-    consistency: toConsistency(options),
-    minRevision: options.minRevision,
-    context: options.context && copyBytes(options.context),
-    deadlineMs: options.deadlineMs,
-  });
+  readonly set = (key: Uint8Array, given: T, options: SetOptions, isNew = false): StepWrite<PutOperation> => {
+    const { contentType } = options;
+    const isDocument = contentType === undefined || isJsonType(contentType);
+    const { value, isPatch } = this.#encodePut(given, isDocument && !isNew);
+    return {
+      kind: OpKind.put,
+      keyspace: this.keyspace,
+      key,
+      value,
+      contentType: this.#contentTypes.encode(contentType ?? this.#codec.contentType),
+      ttlMs: options.ttlMs,
+      patchFlags: toPutFlags(isPatch, keepsTtl(options)),
+      where: options.where === undefined ? undefined : encodeCondition(options.where, this.keyspace),
+      fence: options.fence && toFence(options.fence),
+      lease: toLeaseId(options.lease),
+      returnExisted: options.returnExisted,
+      idempotencyKey: idempotencyKeyBytes(options.idempotencyKey),
+      consistency: toConsistency(options),
+      minRevision: options.minRevision,
+      context: options.context && copyBytes(options.context),
+      deadlineMs: options.deadlineMs,
+    };
+  };
 
   /** @throws HoldfastError `HF_BAD_REQUEST` for an invalid patch. */
   readonly patch = (
@@ -162,7 +163,7 @@ export class KeyOperationMapper<T> {
   ): StepWrite<PutOperation> => {
     const assignments = isJsonPatch
       ? undefined
-      : forKey(this.#codec, key)[TO_JSON_PATCH]?.(patch, options.create === true);
+      : this.#codec[TO_JSON_PATCH]?.(patch, options.create === true);
     const { value, patchFlags, ttlMs } = encodePatch(
       assignments ?? patch,
       isJsonPatch || assignments !== undefined,
@@ -200,7 +201,7 @@ export class KeyOperationMapper<T> {
   readonly delete = (key: Uint8Array, options: DeleteOptions): Operation => ({
     kind: OpKind.delete,
     keyspace: this.keyspace,
-    key: this.forget(key),
+    key,
     condition: options.ifRevision === undefined ? Condition.none : Condition.revisionEquals,
     revision: options.ifRevision,
     where: options.where === undefined ? undefined : encodeCondition(options.where, this.keyspace),
@@ -222,7 +223,7 @@ export class KeyOperationMapper<T> {
       });
     }
     return {
-      ...this.set(key, value, options),
+      ...this.set(key, value, options, ifAbsent === true),
       condition: ifRevision === undefined ? Condition.absent : Condition.revisionEquals,
       revision: ifRevision,
     };
@@ -261,7 +262,7 @@ export class KeyOperationMapper<T> {
   });
 
   readonly item = (result: OpResult, { key }: Operation): Item<T> | undefined => {
-    if (!result.found) return void this.forget(key);
+    if (!result.found) return undefined;
     if (result.rowCount > 1) throw new HoldfastError('HF_CONCURRENT_VALUES');
     const item = {
       value: readValue(this.#codec, key, result.value),

@@ -1,82 +1,51 @@
-import { badRequest } from '@holdfast/wire';
+import { concatBytes, utf8 } from '@holdfast/io';
+import { badRequest, HoldfastError } from '@holdfast/wire';
 import { type Codec, json, type JsonOptions } from './codec.ts';
+import { describeKnown, type Known } from './known-members.ts';
 import {
   type Addition,
   carryUnknown,
-  findLayout,
+  findReader,
   isPlainObject,
-  type Layout,
   listAdditions,
   type Members,
-  type ReadLog,
   toPointer,
 } from './unknown-members.ts';
+import type { ModelSchema, Validation, ZodSchema } from './zod-schema.ts';
 
-/** A schema of zod, or of another library that implements Standard Schema (https://standardschema.dev). */
-export interface ModelSchema<T = unknown> {
-  readonly '~standard': {
-    readonly validate: (value: unknown) => Validation<T> | Promise<Validation<T>>;
-  };
+interface Assignment {
+  readonly op: 'add' | 'assign' | 'remove';
+  readonly path: string;
+  readonly value?: unknown;
+  readonly known?: Known;
 }
 
-type Validation<T> =
-  | { readonly value: T; readonly issues?: undefined }
-  | {
-      readonly issues: readonly {
-        readonly message: string;
-        readonly path?: readonly unknown[] | undefined;
-      }[];
-    };
-
-/** What Standard Schema lacks for an update: the parts of a schema, as zod 4 declares them. */
-interface ZodSchema extends ModelSchema {
-  readonly def?: {
-    readonly shape?: Readonly<Record<string, ZodSchema>>;
-    readonly catchall?: ZodSchema;
-    readonly innerType?: ZodSchema;
-    readonly options?: readonly ZodSchema[];
-    readonly element?: ZodSchema;
-    readonly items?: readonly ZodSchema[];
-    readonly rest?: ZodSchema | null;
-    readonly valueType?: ZodSchema;
-    readonly left?: ZodSchema;
-    readonly right?: ZodSchema;
-    readonly in?: ZodSchema;
-    readonly out?: ZodSchema;
-    readonly getter?: () => ZodSchema;
-    readonly checks?: readonly unknown[];
-  };
+/** A value or a part of one, with the unknown members that it carries, and what its model knows of the one that it replaces. */
+interface Encoded {
+  readonly bytes: Uint8Array;
+  readonly known: Known;
 }
-
-/** Where a value is written, and the unknown members of the document that it replaces. */
-interface Target {
-  readonly keyspace: string;
-  readonly layout?: Layout | undefined;
-}
-
-type Assignment = { readonly op: 'add' | 'remove'; readonly path: string; readonly value?: unknown };
 
 /** Converts the changes of an update into a JSON Patch. A merge patch could not store `null`. */
 export const TO_JSON_PATCH = Symbol('toJsonPatch');
-const FOR_KEY = Symbol('forKey');
+/** Encodes the value of a put. Unless its model knows every possible member, the result is a JSON Patch that assigns it. */
+export const TO_PUT = Symbol('toPut');
 /** Not a valid name. */
 const NO_KEYSPACE = '/';
 /** Most unknown members that a write tests one by one. */
 const TRIED_MEMBERS_MAX = 100;
+const ASSIGNMENT_START = utf8('[{"op":"assign","path":"","value":');
 /** Not a member of the codecs, because a copy of one can have another `encode`. */
-const BINDERS = new WeakMap<
-  object,
-  (keyspace: string, log?: ReadLog, key?: Uint8Array) => ModelCodec<unknown>
->();
+const BINDERS = new WeakMap<object, (keyspace: string) => ModelCodec<unknown>>();
 
 export interface ModelCodec<T> extends Codec<T> {
   readonly [TO_JSON_PATCH]?: (changes: unknown, creates: boolean) => readonly Assignment[];
-  readonly [FOR_KEY]?: (key: Uint8Array) => ModelCodec<T>;
+  [TO_PUT]?(value: T): { readonly value: Uint8Array; readonly isPatch: boolean };
 }
 
 /**
  * JSON that a schema parses when it is read. A write throws `HF_BAD_REQUEST` unless it would be read back as it was written.
- * Stored members that the schema does not know are kept when the value, or a copy such as `{ ...value }`, is written back.
+ * A write keeps the stored members that the schema does not know, or fails with `HF_PATCH_FAILED`.
  *
  * `update` needs an object of zod 4, and replaces whole top-level fields. A nested object must state all its fields, an absent one as
  * `undefined`, and so must an update with `create`. `null` is stored if the field allows it, and otherwise removes an optional field.
@@ -88,32 +57,43 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
     throw badRequest('model takes a schema of zod, or another Standard Schema');
   const plain = json(options);
 
-  /** Encodes a value, or its part at `path`, with the unknown members that it carries. */
-  function encode(part: ModelSchema, value: unknown, path: string, { keyspace, layout }: Target): Uint8Array {
+  /** Encodes a value, or its part at `path`. */
+  function encode(part: ModelSchema, value: unknown, path: string, keyspace: string): Encoded {
     const bytes = plain.encode(value);
-    const document = plain.decode(bytes);
-    const additions = listAdditions(value, document, path, keyspace, layout);
-    // The code of a model can change its input.
-    const input = additions.length === 0 ? document : plain.decode(bytes);
-    const difference = findDifference(value, parse(part, input, path), path);
+    const difference = findDifference(value, parse(part, plain.decode(bytes), path), path);
     if (difference !== undefined)
       throw badRequest(`the model would read ${difference} back as another value`);
-    if (additions.length === 0) return bytes;
+    // The code of the model can have changed the first one.
+    const document = plain.decode(bytes);
+    const additions = listAdditions(value, document, path, keyspace);
+    const converted = addUnknown(part, value, document, additions);
+    const known = describeKnown(part, document, converted);
+    return { bytes: additions.length === 0 ? bytes : plain.encode(document), known };
+  }
+
+  /** @returns the names of the members that it has left out, because they would change what the model reads */
+  function addUnknown(
+    part: ModelSchema,
+    value: unknown,
+    document: unknown,
+    additions: readonly Addition[],
+  ): readonly string[] {
     const tryAdding = (some: readonly Addition[]): boolean => {
-      for (const { target, name, value: member } of some)
-        Object.defineProperty(target, name, { value: member, enumerable: true, configurable: true });
+      some.forEach(addMember);
       const read = validate(part, plain.decode(plain.encode(document)));
-      if (read.issues === undefined && findDifference(value, read.value, path) === undefined) return true;
+      if (read.issues === undefined && findDifference(value, read.value, '') === undefined) return true;
       for (const { target, name } of some) Reflect.deleteProperty(target, name);
       return false;
     };
-    if (tryAdding(additions)) return plain.encode(document);
-    // A member that changes what the model reads is not unknown to it, as when its code converts the old name of a field.
+    if (additions.length === 0 || tryAdding(additions)) return [];
+    // Such a member is not unknown to the model, as when its code converts the old name of a field.
     const pointers = new Set(additions.map(({ pointer }) => pointer));
     if (pointers.size > TRIED_MEMBERS_MAX)
       throw badRequest('the model would read the value differently with its other stored members: use patch');
-    for (const pointer of pointers) tryAdding(additions.filter((one) => one.pointer === pointer));
-    return plain.encode(document);
+    return [...pointers].flatMap((pointer) => {
+      const some = additions.filter((one) => one.pointer === pointer);
+      return tryAdding(some) ? [] : [some[0].name];
+    });
   }
 
   /** Refuses an object that omits a field, at any depth: its author may expect the stored value of that field to remain. */
@@ -138,7 +118,7 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
     }
   }
 
-  function assign(object: ZodSchema, changes: Members, target: Target): readonly Assignment[] {
+  function assign(object: ZodSchema, changes: Members, keyspace: string): readonly Assignment[] {
     const removes = (name: string): boolean => {
       const field = findField(object, name);
       return changes[name] === null && field !== undefined && !keeps(field, null) && keeps(field, undefined);
@@ -148,7 +128,7 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
       if (listFields(object).some((name) => changes[name] === undefined))
         throw badRequest('the model checks the fields of the value together: pass all of them, or use set');
       const assigned = Object.fromEntries(Object.entries(changes).filter(([name]) => !removes(name)));
-      encode(object, assigned, '', { keyspace: target.keyspace });
+      encode(object, assigned, '', keyspace);
     }
     return Object.entries(changes).flatMap(([name, value]): readonly Assignment[] => {
       const path = toPointer('', name);
@@ -164,24 +144,26 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
       // This refuses a cycle, which the search for missing fields would follow.
       plain.encode(value);
       checkComplete(field, value, path);
-      return [{ op: 'add', path, value: plain.decode(encode(field, value, path, target)) }];
+      const { bytes, known } = encode(field, value, path, keyspace);
+      const written = { path, value: plain.decode(bytes) };
+      return [known === true ? { op: 'add', ...written } : { op: 'assign', ...written, known }];
     });
   }
 
-  function bind(keyspace: string, log?: ReadLog, key?: Uint8Array): ModelCodec<T> {
-    const toTarget = (value: unknown): Target => ({
-      keyspace,
-      layout: findLayout(value, keyspace) ?? (key && log?.find(keyspace, key, schema)),
-    });
+  function bind(keyspace: string): ModelCodec<T> {
     return {
       contentType: plain.contentType,
-      encode: (value) => encode(schema, value, '', toTarget(value)),
+      encode: (value) => encode(schema, value, '', keyspace).bytes,
       decode(bytes) {
         const stored = plain.decode(bytes);
-        if (keyspace === NO_KEYSPACE) return parse(schema, stored, '');
-        const [value, layout] = carryUnknown(stored, parse(schema, stored, ''), keyspace);
-        if (key !== undefined) log?.record(keyspace, key, schema, layout);
-        return value;
+        const value = parse(schema, stored, '');
+        return keyspace === NO_KEYSPACE ? value : carryUnknown(stored, value, keyspace, codec);
+      },
+      [TO_PUT](value) {
+        const { bytes, known } = encode(schema, value, '', keyspace);
+        if (known === true) return { value: bytes, isPatch: false };
+        const end = utf8(`,"known":${JSON.stringify(known)}}]`);
+        return { value: concatBytes([ASSIGNMENT_START, bytes, end]), isPatch: true };
       },
       [TO_JSON_PATCH](changes, creates) {
         const object = findObject(schema);
@@ -192,7 +174,7 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
           checkCreation(object, changes);
           parse(object, plain.decode(plain.encode(changes)), '');
         }
-        return assign(object, changes, toTarget(changes));
+        return assign(object, changes, keyspace);
       },
     };
   }
@@ -202,21 +184,42 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
   return codec;
 }
 
-/** The codec for the rows of one keyspace. That of a model then needs {@link forKey}; any other one is returned as it is. */
-export function forKeyspace<T>(codec: Codec<T>, keyspace: string, log: ReadLog): ModelCodec<T> {
-  const bind = BINDERS.get(codec);
-  if (bind === undefined) return codec;
-  return { ...bind(keyspace), [FOR_KEY]: (key) => bind(keyspace, log, key) } as ModelCodec<T>;
+/** The codec of a model for the rows of one keyspace. Any other one is returned as it is. */
+export function forKeyspace<T>(codec: Codec<T>, keyspace: string): ModelCodec<T> {
+  return (BINDERS.get(codec)?.(keyspace) as ModelCodec<T> | undefined) ?? codec;
+}
+
+/**
+ * Encodes a value for a keyspace without a model, if a model has read it there and it carries unknown members.
+ *
+ * @param plain a codec of JSON
+ */
+export function encodeCarrier(
+  plain: Codec<unknown>,
+  value: unknown,
+  keyspace: string,
+): Uint8Array | undefined {
+  const reader = findReader(value, keyspace);
+  if (reader === undefined) return undefined;
+  try {
+    // Only the model knows the members that its code has converted.
+    return forKeyspace(reader, keyspace).encode(value);
+  } catch (error) {
+    // The value need not fit the model any more.
+    if (!(error instanceof HoldfastError)) throw error;
+  }
+  const document = plain.decode(plain.encode(value));
+  listAdditions(value, document, '', keyspace).forEach(addMember);
+  return plain.encode(document);
+}
+
+function addMember({ target, name, value }: Addition): void {
+  Object.defineProperty(target, name, { value, enumerable: true, configurable: true });
 }
 
 /** The codec for a value that is no row, such as a message, and so has no members to keep. */
 export function forMessage<T>(codec: Codec<T>): Pick<Codec<T>, 'decode'> {
   return (BINDERS.get(codec)?.(NO_KEYSPACE) as Codec<T> | undefined) ?? codec;
-}
-
-/** The codec for one row, given a result of {@link forKeyspace}. */
-export function forKey<T>(codec: ModelCodec<T>, key: Uint8Array): ModelCodec<T> {
-  return codec[FOR_KEY]?.(key) ?? codec;
 }
 
 /**

@@ -102,8 +102,8 @@ export class TransactionKeys<T> {
     const request = this.#requests.set(bytes, value, options);
     const { keepTtl } = options;
     this.#write(bytes, (replaced = request) => {
-      // It takes over the expiry that the write which it replaces would have left.
-      const { ttlMs, patchFlags, lease } = keepTtl === true ? replaced : request;
+      // It takes over the expiry that the write which it replaces would have left. That of a model replaces none.
+      const { ttlMs, patchFlags, lease } = keepTtl === true && !isRelativeStep(request) ? replaced : request;
       return {
         kind: OpKind.put,
         value: request.value,
@@ -224,7 +224,7 @@ export class TransactionKeys<T> {
 
   /** Deletes a key at the commit. */
   delete(key: Key): void {
-    this.#write(this.#requests.forget(keyBytes(key)), () => ({ kind: OpKind.delete }));
+    this.#write(keyBytes(key), () => ({ kind: OpKind.delete }));
   }
 
   /**

@@ -1,7 +1,6 @@
 import { copyBytes, decodeUtf8, toHex } from '@holdfast/io';
 import { HoldfastError, type Outcome } from '@holdfast/wire';
 import type { Codec } from './codec.ts';
-import { forKey } from './model.ts';
 
 /**
  * A stored value that its codec rejects. The only error with a key in its `detail`, because it stays in the
@@ -30,7 +29,7 @@ export class UnreadableValueError extends HoldfastError {
 /** @throws UnreadableValueError when the codec rejects the bytes. */
 export function readValue<T>(codec: Codec<T>, key: Uint8Array, value: Uint8Array): T {
   try {
-    return forKey(codec, key).decode(value);
+    return codec.decode(value);
   } catch (cause) {
     throw new UnreadableValueError(key, cause);
   }
@@ -48,7 +47,7 @@ export function fillValue<T, R extends { value: T | undefined }>(
   outcome?: Outcome,
 ): R & { value: T } {
   try {
-    holder.value = forKey(codec, key).decode(value);
+    holder.value = codec.decode(value);
   } catch (cause) {
     const error = new UnreadableValueError(key, cause, outcome);
     const get = (): never => {

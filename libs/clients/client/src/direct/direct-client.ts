@@ -59,7 +59,6 @@ import { json } from '../api/codec.ts';
 import { ContentTypes } from '../api/content-type.ts';
 import { idempotencyKeyBytes } from '../api/idempotency-key.ts';
 import { PerKeySequencer } from '../api/per-key-sequencer.ts';
-import { ReadLog } from '../api/unknown-members.ts';
 import { KeyOperationMapper } from '../api/key-operation-mapper.ts';
 import { Keyspace } from '../api/keyspace.ts';
 import { ListTransactions } from '../api/query/list-transactions.ts';
@@ -217,10 +216,7 @@ export class DirectClient extends Client {
 
   /** For test clusters: like {@link keyspace}, for the rows of leases, locks and queues. @internal */
   internalKeyspace<T>(name: string): Keyspace<T> {
-    return new Keyspace(
-      this.#transport,
-      new KeyOperationMapper(name, json<T>(), new ContentTypes(), new ReadLog()),
-    );
+    return new Keyspace(this.#transport, new KeyOperationMapper(name, json<T>(), new ContentTypes()));
   }
 
   /** The state of the cluster as seen over the connections to its nodes. */

@@ -11,6 +11,7 @@ import { SPOKEN_VERSIONS } from '../tcp/link/hello.ts';
 import { joinsSession } from '../tcp/engine/write-session.ts';
 import { IdempotentWrites } from '../base/retry/idempotent-writes.ts';
 import type { ClientOptions } from '../base/client-options.ts';
+import { LeaderlessAssignments } from './leaderless-assignments.ts';
 
 const AGENT = 'holdfast-client/0.1';
 
@@ -26,11 +27,12 @@ export interface Pipeline {
 /**
  * Joins the transports. An operation passes them in this order, and each one passes on unchanged what is not its concern:
  *
- * 1. {@link CoordinatingTransport} compiles a write with a lease, a fence or messages to a transaction.
- * 2. {@link AuditingTransport} adds an entry of the audit log to a write of system records.
- * 3. {@link IdempotentWrites} gives a write its idempotency key. It must see the transaction that the write has become.
- * 4. {@link ConditionCompiler} replaces the text of each condition on fields by its program.
- * 5. {@link Engine} finds the node, sends the operation and retries it.
+ * 1. {@link LeaderlessAssignments} turns the put of a model into a read and a put, in a leaderless keyspace.
+ * 2. {@link CoordinatingTransport} compiles a write with a lease, a fence or messages to a transaction.
+ * 3. {@link AuditingTransport} adds an entry of the audit log to a write of system records.
+ * 4. {@link IdempotentWrites} gives a write its idempotency key. It must see the transaction that the write has become.
+ * 5. {@link ConditionCompiler} replaces the text of each condition on fields by its program.
+ * 6. {@link Engine} finds the node, sends the operation and retries it.
  */
 export function createPipeline(options: ClientOptions): Pipeline {
   const { random, kernels, auditOrigin, exactlyOnce = false } = options;
@@ -45,7 +47,7 @@ export function createPipeline(options: ClientOptions): Pipeline {
     kernels,
     audit: auditOrigin && ((event) => appendStep([{ ...auditOrigin(), ...event, outcome: 'applied' }])),
   });
-  const transport = new CoordinatingTransport(audited, coordinator);
+  const transport = new LeaderlessAssignments(new CoordinatingTransport(audited, coordinator));
   // Unlike that of the coordinator, this one can check fences.
   return { transport, coordinator, schemas, keyspaceAdmin: new KeyspaceAdmin(transport) };
 }

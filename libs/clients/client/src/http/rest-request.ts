@@ -18,7 +18,6 @@ import {
   HoldfastError,
   isLeaderlessLevel,
   isWrite,
-  KEEP_TTL,
   OpKind,
   PatchFlag,
 } from '@holdfast/wire';
@@ -194,8 +193,12 @@ function addPatch(
     query.push(`where=${percentEncoded(utf8(text))}`);
     if (parameters.length > 0) query.push(`parameters=${percentEncoded(utf8(`[${parameters.join(',')}]`))}`);
   }
-  if (patchFlags === KEEP_TTL) headers['holdfast-ttl'] = 'keep';
-  if (patchFlags === undefined || patchFlags === KEEP_TTL) return false;
+  if (patchFlags === undefined) return false;
+  if ((patchFlags & PatchFlag.replaces) !== 0) {
+    if ((patchFlags & PatchFlag.keepsExpiry) !== 0) headers['holdfast-ttl'] = 'keep';
+    if ((patchFlags & PatchFlag.jsonPatch) !== 0) query.push('patch=true');
+    return false;
+  }
   headers['content-type'] =
     `application/${(patchFlags & PatchFlag.jsonPatch) === 0 ? 'merge' : 'json'}-patch+json`;
   if ((patchFlags & PatchFlag.creates) !== 0) query.push('create=true');

@@ -22,8 +22,8 @@ import {
   findRetryOf,
   findReturned,
   isStepKind,
-  KEEP_TTL,
   OpKind,
+  isPatchedPut,
   PatchFlag,
   type StepResult,
   allSteps,
@@ -126,7 +126,7 @@ export function stepJson({
   if (kind === OpKind.increment) return { op: 'increment', delta: readDelta(value), ...expiry };
   if (kind === OpKind.get) return { op: 'get' };
   if (patchFlags === PatchFlag.statement) return { op: 'evaluate', base64: base64(value) };
-  if (patchFlags !== undefined && patchFlags !== KEEP_TTL) {
+  if (patchFlags !== undefined && (patchFlags & PatchFlag.replaces) === 0) {
     return {
       op: (patchFlags & PatchFlag.jsonPatch) === 0 ? 'merge' : 'patch',
       base64: base64(value),
@@ -137,7 +137,8 @@ export function stepJson({
   }
   return {
     op: 'put',
-    keep_ttl: patchFlags === undefined ? undefined : true,
+    keep_ttl: ((patchFlags ?? 0) & PatchFlag.keepsExpiry) !== 0 || undefined,
+    patch: isPatchedPut(patchFlags) || undefined,
     base64: base64(value),
     content_type: String.fromCharCode(...contentType),
     ...expiry,

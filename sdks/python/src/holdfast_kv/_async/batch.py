@@ -73,9 +73,6 @@ class KeyspaceLike(Protocol[T]):
     name: str
     codec: Codec[T]
 
-    def _encode(self, key: Key, value: T) -> bytes: ...
-    def _forget(self, key: Key) -> Key: ...
-
 
 @dataclass(kw_only=True)
 class _Operation(Entry):
@@ -118,7 +115,7 @@ class AsyncBatch(Builder):
 
     def set(self, keyspace: KeyspaceLike[T], key: Key, value: T, **options: Unpack[SetOptions]) -> Self:
         checked = given(options, SetOptions)
-        put = put_step(keyspace.name, key, keyspace.codec, keyspace._encode(key, value), checked)
+        put = put_step(keyspace.name, key, keyspace.codec, value, checked)
         return self._write(keyspace, key, put, checked, parse_written)
 
     def compare_and_set(
@@ -126,16 +123,14 @@ class AsyncBatch(Builder):
     ) -> Self:
         """A condition that does not hold is a result, and does not fail the batch."""
         checked = require_condition(given(options, SwapOptions))
-        put = put_step(keyspace.name, key, keyspace.codec, keyspace._encode(key, value), checked)
+        put = put_step(keyspace.name, key, keyspace.codec, value, checked)
         self._write(keyspace, key, put, checked, lambda row: Swapped(True, row["revision"]))
         self._entries[-1].expected = ("HF_PRECONDITION_FAILED", lambda e: Swapped(False, e.revision or 0))
         return self
 
     def delete(self, keyspace: KeyspaceLike[Any], key: Key, **options: Unpack[DeleteOptions]) -> Self:
         checked = {"return_existed": True} | given(options, DeleteOptions)
-        return self._write(
-            keyspace, key, step("delete", keyspace.name, keyspace._forget(key)), checked, parse_written
-        )
+        return self._write(keyspace, key, step("delete", keyspace.name, key), checked, parse_written)
 
     def increment(
         self, keyspace: KeyspaceLike[Any], key: Key, delta: int = 1, **options: Unpack[IncrementOptions]
@@ -150,7 +145,7 @@ class AsyncBatch(Builder):
     def update(
         self, keyspace: KeyspaceLike[Any], key: Key, members: dict[str, Any], **options: Unpack[PatchOptions]
     ) -> Self:
-        patch = encode_update(keyspace.codec, to_bytes(key), members, options.get("create"))
+        patch = encode_update(keyspace.codec, members, options.get("create"))
         return self._patch(keyspace, key, patch, given(options, PatchOptions))
 
     def patch(

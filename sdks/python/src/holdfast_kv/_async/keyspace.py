@@ -8,7 +8,7 @@ from typing import Any, Generic, NamedTuple, NoReturn, TypeVar, Unpack, overload
 from .. import _shapes as shapes
 from .._arguments import checks_arguments
 from .._asyncio_runtime import BulkInput
-from .._codecs import Codec, ModelCodec, encode_value, for_keyspace, to_codec
+from .._codecs import Codec, encode_put, for_keyspace, to_codec
 from .._errors import HoldfastError, bad_request
 from .._generated import responses
 from .._options import (
@@ -88,7 +88,7 @@ class AsyncKeyspace(Generic[T]):
     def __init__(self, transport: AsyncTransport, name: str, codec: Codec[T]) -> None:
         self._transport = transport
         self.name = name
-        self.codec = for_keyspace(codec, name, transport.read_log)
+        self.codec = for_keyspace(codec, name)
         self.feeds: AsyncFeeds = AsyncFeeds(transport, name)
         self.schedules: AsyncSchedules = AsyncSchedules(transport, name)
 
@@ -115,7 +115,6 @@ class AsyncKeyspace(Generic[T]):
             response = await self._transport.send(request, shapes.REVISION)
         except HoldfastError as error:
             if error.code == "HF_KEY_NOT_FOUND":
-                self._forget(key)
                 return None
             raise
         row = response.details | {"content_type": response.headers.get("content-type")}
@@ -187,7 +186,6 @@ class AsyncKeyspace(Generic[T]):
     async def delete(self, key: Key, **options: Unpack[DeleteOptions]) -> Written:
         """Deletes a key. Without a condition, it is not an error if the key has no value."""
         checked = {"return_existed": True} | given(options, DeleteOptions)
-        self._forget(key)
         response = await self._transport.send(key_request("DELETE", self.name, key, checked), shapes.REVISION)
         return parse_written(response.details)
 
@@ -260,9 +258,7 @@ class AsyncKeyspace(Generic[T]):
         nested model needs all the fields of that model, and so does an update with `create`.
         """
         checked = given(options, PatchOptions)
-        return await self._patch(
-            key, encode_update(self.codec, to_bytes(key), members, checked.get("create")), checked
-        )
+        return await self._patch(key, encode_update(self.codec, members, checked.get("create")), checked)
 
     async def patch(
         self, key: Key, operations: Sequence[Mapping[str, Any]], **options: Unpack[PatchOptions]
@@ -327,20 +323,11 @@ class AsyncKeyspace(Generic[T]):
             checked = {"key": key}
         return AsyncWatch(self._transport, self.name, self.codec, checked, from_revision, progress)
 
-    def _encode(self, key: Key, value: T) -> bytes:
-        if not isinstance(self.codec, ModelCodec):
-            self._forget(key)
-        return encode_value(self.codec, value, to_bytes(key))
-
-    def _forget(self, key: Key) -> Key:
-        """Notes that a key has no value, or is about to lose it, and so has no unknown members to keep."""
-        self._transport.read_log.forget(self.name, to_bytes(key))
-        return key
-
     async def _put(self, key: Key, value: T, options: dict[str, Any]) -> Written:
         request = key_request("PUT", self.name, key, options)
         request.headers["content-type"] = options.get("content_type", self.codec.content_type)
-        request.body = self._encode(key, value)
+        request.body, is_patch = encode_put(self.codec, value, self.name, options)
+        request.query |= present(patch=is_patch or None)
         response = await self._transport.send(request, shapes.REVISION)
         return parse_written(response.details)
 

@@ -32,6 +32,7 @@ from .._pending_writes import (
     Step,
     Writes,
     find_replaced,
+    is_relative,
     list_named_steps,
     list_steps,
     read_expiry,
@@ -119,13 +120,13 @@ class AsyncAtomicSteps:
                 keyspace.name,
                 key,
                 keyspace.codec,
-                keyspace._encode(key, value),
+                value,
                 given(options, SetStepOptions),
             )
         )
 
     def delete(self, keyspace: AsyncKeyspace[Any], key: Key) -> Self:
-        return self._step(step("delete", keyspace.name, keyspace._forget(key)))
+        return self._step(step("delete", keyspace.name, key))
 
     def increment(
         self, keyspace: AsyncKeyspace[Any], key: Key, delta: int = 1, **options: Unpack[Expiry]
@@ -143,7 +144,7 @@ class AsyncAtomicSteps:
         **options: Unpack[PatchStepOptions],
     ) -> Self:
         """Changes members of a document, like `Keyspace.update`."""
-        patch = encode_update(keyspace.codec, to_bytes(key), members, options.get("create"))
+        patch = encode_update(keyspace.codec, members, options.get("create"))
         return self._patch(keyspace, key, patch, options)
 
     def patch(
@@ -459,17 +460,19 @@ class AsyncTransaction:
 
     def set(self, keyspace: AsyncKeyspace[T], key: Key, value: T, **options: Unpack[SetStepOptions]) -> None:
         name = self._name(keyspace, key)
-        put = put_step(
-            keyspace.name, key, keyspace.codec, keyspace._encode(key, value), given(options, SetStepOptions)
-        )
-        if "keep_ttl" in put and (earlier := find_replaced(self._writes.of_key(*name))) is not None:
+        put = put_step(keyspace.name, key, keyspace.codec, value, given(options, SetStepOptions))
+        if (
+            "keep_ttl" in put
+            and not is_relative(put)
+            and (earlier := find_replaced(self._writes.of_key(*name)))
+        ):
             # It takes the expiry that the write which it replaces would have left.
             del put["keep_ttl"]
             put |= read_expiry(earlier)
         self._writes.add(put)
 
     def delete(self, keyspace: AsyncKeyspace[Any], key: Key) -> None:
-        self._writes.add(step("delete", *self._name(keyspace, keyspace._forget(key))))
+        self._writes.add(step("delete", *self._name(keyspace, key)))
 
     @must_be_awaited  # async only
     async def update(
@@ -481,7 +484,7 @@ class AsyncTransaction:
     ) -> Patched[T] | None:
         """Changes members like `Keyspace.update`, in the way of `patch`."""
         with self._changing(keyspace):
-            patch = encode_update(keyspace.codec, to_bytes(key), members, options.get("create"))
+            patch = encode_update(keyspace.codec, members, options.get("create"))
             return await self._patch(keyspace, key, patch, options)
 
     @must_be_awaited  # async only

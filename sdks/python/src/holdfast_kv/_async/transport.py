@@ -39,7 +39,6 @@ from .._protocol import (
 )
 from .._retries import REVISIONS_PER_MS, WriteWindows, backoff_ms, final_outcome, may_retry, now_ms
 from .._shapes import Shape, has_shape
-from .._unknown_members import ReadLog
 from .connections import AsyncConnections, AsyncSlots
 from .flow import AsyncFlowControl, Ticket
 
@@ -119,7 +118,6 @@ class AsyncTransport:
         self._is_closing = self._is_closed = False
         self.is_pipelining = True  # async only
         self._windows = WriteWindows()
-        self.read_log = ReadLog()
         self.on_close: set[Callable[[HoldfastError], None]] = set()
         self._gateways = gateways
         self._current = 0

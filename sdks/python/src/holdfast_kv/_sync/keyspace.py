@@ -8,7 +8,7 @@ from typing import Any, Generic, NamedTuple, NoReturn, TypeVar, Unpack, overload
 
 from .. import _shapes as shapes
 from .._arguments import checks_arguments
-from .._codecs import Codec, ModelCodec, encode_value, for_keyspace, to_codec
+from .._codecs import Codec, encode_put, for_keyspace, to_codec
 from .._errors import HoldfastError, bad_request
 from .._generated import responses
 from .._options import (
@@ -89,7 +89,7 @@ class Keyspace(Generic[T]):
     def __init__(self, transport: Transport, name: str, codec: Codec[T]) -> None:
         self._transport = transport
         self.name = name
-        self.codec = for_keyspace(codec, name, transport.read_log)
+        self.codec = for_keyspace(codec, name)
         self.feeds: Feeds = Feeds(transport, name)
         self.schedules: Schedules = Schedules(transport, name)
 
@@ -116,7 +116,6 @@ class Keyspace(Generic[T]):
             response = self._transport.send(request, shapes.REVISION)
         except HoldfastError as error:
             if error.code == "HF_KEY_NOT_FOUND":
-                self._forget(key)
                 return None
             raise
         row = response.details | {"content_type": response.headers.get("content-type")}
@@ -188,7 +187,6 @@ class Keyspace(Generic[T]):
     def delete(self, key: Key, **options: Unpack[DeleteOptions]) -> Written:
         """Deletes a key. Without a condition, it is not an error if the key has no value."""
         checked = {"return_existed": True} | given(options, DeleteOptions)
-        self._forget(key)
         response = self._transport.send(key_request("DELETE", self.name, key, checked), shapes.REVISION)
         return parse_written(response.details)
 
@@ -259,9 +257,7 @@ class Keyspace(Generic[T]):
         nested model needs all the fields of that model, and so does an update with `create`.
         """
         checked = given(options, PatchOptions)
-        return self._patch(
-            key, encode_update(self.codec, to_bytes(key), members, checked.get("create")), checked
-        )
+        return self._patch(key, encode_update(self.codec, members, checked.get("create")), checked)
 
     def patch(
         self, key: Key, operations: Sequence[Mapping[str, Any]], **options: Unpack[PatchOptions]
@@ -324,20 +320,11 @@ class Keyspace(Generic[T]):
             checked = {"key": key}
         return Watch(self._transport, self.name, self.codec, checked, from_revision, progress)
 
-    def _encode(self, key: Key, value: T) -> bytes:
-        if not isinstance(self.codec, ModelCodec):
-            self._forget(key)
-        return encode_value(self.codec, value, to_bytes(key))
-
-    def _forget(self, key: Key) -> Key:
-        """Notes that a key has no value, or is about to lose it, and so has no unknown members to keep."""
-        self._transport.read_log.forget(self.name, to_bytes(key))
-        return key
-
     def _put(self, key: Key, value: T, options: dict[str, Any]) -> Written:
         request = key_request("PUT", self.name, key, options)
         request.headers["content-type"] = options.get("content_type", self.codec.content_type)
-        request.body = self._encode(key, value)
+        request.body, is_patch = encode_put(self.codec, value, self.name, options)
+        request.query |= present(patch=is_patch or None)
         response = self._transport.send(request, shapes.REVISION)
         return parse_written(response.details)
 

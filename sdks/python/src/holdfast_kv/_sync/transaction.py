@@ -31,6 +31,7 @@ from .._pending_writes import (
     Step,
     Writes,
     find_replaced,
+    is_relative,
     list_named_steps,
     list_steps,
     read_expiry,
@@ -119,13 +120,13 @@ class AtomicSteps:
                 keyspace.name,
                 key,
                 keyspace.codec,
-                keyspace._encode(key, value),
+                value,
                 given(options, SetStepOptions),
             )
         )
 
     def delete(self, keyspace: Keyspace[Any], key: Key) -> Self:
-        return self._step(step("delete", keyspace.name, keyspace._forget(key)))
+        return self._step(step("delete", keyspace.name, key))
 
     def increment(self, keyspace: Keyspace[Any], key: Key, delta: int = 1, **options: Unpack[Expiry]) -> Self:
         expiry = expiry_members(given(options, Expiry))
@@ -141,7 +142,7 @@ class AtomicSteps:
         **options: Unpack[PatchStepOptions],
     ) -> Self:
         """Changes members of a document, like `Keyspace.update`."""
-        patch = encode_update(keyspace.codec, to_bytes(key), members, options.get("create"))
+        patch = encode_update(keyspace.codec, members, options.get("create"))
         return self._patch(keyspace, key, patch, options)
 
     def patch(
@@ -451,17 +452,19 @@ class Transaction:
 
     def set(self, keyspace: Keyspace[T], key: Key, value: T, **options: Unpack[SetStepOptions]) -> None:
         name = self._name(keyspace, key)
-        put = put_step(
-            keyspace.name, key, keyspace.codec, keyspace._encode(key, value), given(options, SetStepOptions)
-        )
-        if "keep_ttl" in put and (earlier := find_replaced(self._writes.of_key(*name))) is not None:
+        put = put_step(keyspace.name, key, keyspace.codec, value, given(options, SetStepOptions))
+        if (
+            "keep_ttl" in put
+            and not is_relative(put)
+            and (earlier := find_replaced(self._writes.of_key(*name)))
+        ):
             # It takes the expiry that the write which it replaces would have left.
             del put["keep_ttl"]
             put |= read_expiry(earlier)
         self._writes.add(put)
 
     def delete(self, keyspace: Keyspace[Any], key: Key) -> None:
-        self._writes.add(step("delete", *self._name(keyspace, keyspace._forget(key))))
+        self._writes.add(step("delete", *self._name(keyspace, key)))
 
     def update(
         self,
@@ -472,7 +475,7 @@ class Transaction:
     ) -> Patched[T] | None:
         """Changes members like `Keyspace.update`, in the way of `patch`."""
         with self._changing(keyspace):
-            patch = encode_update(keyspace.codec, to_bytes(key), members, options.get("create"))
+            patch = encode_update(keyspace.codec, members, options.get("create"))
             return self._patch(keyspace, key, patch, options)
 
     def patch(

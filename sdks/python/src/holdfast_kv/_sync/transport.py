@@ -40,7 +40,6 @@ from .._retries import REVISIONS_PER_MS, WriteWindows, backoff_ms, final_outcome
 from .._shapes import Shape, has_shape
 from .._thread_connection import Connection
 from .._thread_runtime import Flag, Returns, Unfinished, current_loop, has_ended, shielded, spawn
-from .._unknown_members import ReadLog
 from .connections import Connections, Slots
 from .flow import FlowControl, Ticket
 
@@ -117,7 +116,6 @@ class Transport:
         self.deadline_ms = positive("deadline_ms", deadline_ms)
         self._is_closing = self._is_closed = False
         self._windows = WriteWindows()
-        self.read_log = ReadLog()
         self.on_close: set[Callable[[HoldfastError], None]] = set()
         self._gateways = gateways
         self._current = 0

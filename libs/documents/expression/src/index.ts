@@ -23,6 +23,7 @@ export { mayReadRevisions, verifyPrograms } from './apply/verify.ts';
 export { compileAssignment } from './evaluate/assignment.ts';
 export { MIRRORED } from './evaluate/compare.ts';
 export { Compiler, type Evaluate, type Test, type Write } from './evaluate/compiler.ts';
+export { MismatchError, notKeyError, notTimeError } from './evaluate/mismatch-error.ts';
 export { compareOrders, ORDER_BYTES_MAX, RowOrder } from './evaluate/row-order.ts';
 export { FieldList, type Row, RowView } from './evaluate/row-view.ts';
 export { PATCH_OPERATIONS } from './patch/json-patch-parser.ts';
@@ -36,7 +37,7 @@ export {
   DOCUMENT_STEPS_MAX,
   findPatchVersion,
 } from './patch/patch.ts';
-export { FieldError } from './patch/set-field.ts';
+export { FieldError } from './value/field-error.ts';
 export {
   countUpTo,
   FLAG,
@@ -78,7 +79,7 @@ export {
   ORDER,
   REPLICATED_INSTRUCTIONS,
 } from './program/instructions.ts';
-export { findPrecision, TYPED_VERSION, withDecimalMark } from './program/meaning.ts';
+export { findPrecision, TYPED_VERSION, UNTYPED_VERSION, withDecimalMark } from './program/meaning.ts';
 export { findExpression, listConjuncts, listOperands, mapOperands } from './program/operands.ts';
 export {
   fitsPlaceholder,

@@ -79,6 +79,7 @@ export async function runChange(
     const row = readFoundRow(found, assignments.length);
     const key = decodeUtf8(row.key) ?? '';
     try {
+      if (row.failure !== undefined) throw new FieldError(row.failure);
       const document =
         kind === 'delete'
           ? utf8('deleted')

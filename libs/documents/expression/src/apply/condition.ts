@@ -20,7 +20,7 @@ export const CONDITION_PROGRAM: ReplicatedProgram<Expression> = new ReplicatedPr
  * @param program of {@link CONDITION_PROGRAM}
  * @param nowMs the time of `NOW()`, in milliseconds since 1970
  * @param version of the commands, which selects the meaning
- * @throws ProgramError, CostError
+ * @throws ProgramError, CostError, MismatchError
  */
 export function matchesCondition(
   program: Uint8Array,
@@ -33,7 +33,7 @@ export function matchesCondition(
   budget.charge(steps);
   if (row === undefined) return false;
   const fields = new FieldList(version);
-  const test = new Compiler(fields).test(body);
+  const test = new Compiler(fields, { checks: 'change' }).test(body);
   const view = new RowView(fields);
   view.nowMs = nowMs;
   try {

@@ -10,6 +10,7 @@ import { PatchError } from '../patch/patch-error.ts';
 import { createDocumentBudget } from '../patch/patch.ts';
 import { COLUMNS, KEY_BYTES, LEASE_ID } from '../program/expression.ts';
 import { REPLICATED_INSTRUCTIONS } from '../program/instructions.ts';
+import { MismatchError } from '../evaluate/mismatch-error.ts';
 import { TYPED_VERSION } from '../program/meaning.ts';
 import { unlessInvalid } from '../program/program.ts';
 import { ARITHMETIC_OPERATORS } from '../value/arithmetic.ts';
@@ -152,7 +153,7 @@ it.each([
     name: 'condition',
     format: CONDITION_PROGRAM,
     body: expression,
-    errors: [CostError],
+    errors: [CostError, MismatchError],
     evaluate: (program: Uint8Array, one: Row) =>
       matchesCondition(program, one, 1, createDocumentBudget('it'), TYPED_VERSION),
   },

@@ -27,7 +27,7 @@ export const ANSWER_PROGRAM: ReplicatedProgram<RowQuery> = new ReplicatedProgram
 
 const NO_ANSWER = new Uint8Array(ANSWER_DIGEST_BYTES);
 
-/** Computes the digest of the answer for a row. @throws CostError */
+/** Computes the digest of the answer for a row. @throws CostError, MismatchError */
 type DigestAnswer = (row: Row | undefined, budget: Pick<WorkBudget, 'charge'>) => Uint8Array;
 
 /** For a result of `ANSWER_PROGRAM.decode`. */
@@ -36,7 +36,8 @@ export const compileRowQuery: (decoded: Decoded<RowQuery>, version: number) => D
 
 function compileDigest({ where, items }: RowQuery, version: number): DigestAnswer {
   const fields = new FieldList(version);
-  const compiler = new Compiler(fields);
+  // The statement can be a change. A query then merely has no digest for such a row, and is checked by its revision.
+  const compiler = new Compiler(fields, { checks: 'change' });
   const test = where && compiler.test(where);
   const writes = items.map((item) => compiler.json(item));
   const view = new RowView(fields);

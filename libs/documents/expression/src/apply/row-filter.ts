@@ -39,7 +39,7 @@ export class RowFilter {
     const decoded = encoded.length === 0 ? undefined : unlessInvalid(() => FILTER_PROGRAM.decode(encoded));
     const where = decoded?.body;
     const fields = new FieldList(version);
-    const test = where && unlessInvalid(() => new Compiler(fields).test(where));
+    const test = where && unlessInvalid(() => new Compiler(fields, { checks: 'none' }).test(where));
     this.steps = decoded?.steps ?? 0;
 
     this.#where = test && [test, new RowView(fields)];

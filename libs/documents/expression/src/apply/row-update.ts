@@ -4,8 +4,10 @@ import { compileAssignment } from '../evaluate/assignment.ts';
 import { Compiler, type Test, type Write } from '../evaluate/compiler.ts';
 import { FieldList, type Row, RowView } from '../evaluate/row-view.ts';
 import { EMPTY_OBJECT } from '../patch/json-text.ts';
-import { FieldError, removeField, setField, setMembers } from '../patch/set-field.ts';
+import { removeField, setField, setMembers } from '../patch/set-field.ts';
+import { FieldError } from '../value/field-error.ts';
 import { type Assignment, type Expression, UnnestVariable } from '../program/expression.ts';
+import { TYPED_VERSION } from '../program/meaning.ts';
 import type { Pacing } from '../value/pacer.ts';
 import { toJsonText, valueOfJson } from '../value/value.ts';
 
@@ -13,6 +15,8 @@ import { toJsonText, valueOfJson } from '../value/value.ts';
 export interface FieldChanges {
   readonly assignments: readonly JsonPath[];
   readonly removals: readonly JsonPath[];
+  /** Of the commands. Default: the latest one. */
+  readonly version?: number | undefined;
 }
 
 /** The steps to prepare the search of a document, whatever its size, for each step of each prefix of a path. */
@@ -24,7 +28,7 @@ const BYTE_STEPS = 2;
 /** Applies the changes to the document of a row, with pauses between them. @throws FieldError, and what `checkDeadline` throws */
 export async function buildNewDocument(
   { document, values }: AssignedValues,
-  { assignments, removals }: FieldChanges,
+  { assignments, removals, version = TYPED_VERSION }: FieldChanges,
   pacing: Pacing,
   checkDeadline?: () => void,
 ): Promise<Uint8Array> {
@@ -50,7 +54,7 @@ export async function buildNewDocument(
   for (const path of removals) {
     if (pacing.isOver) await pacing.wait().then(checkDeadline);
     pacing.charge(SEARCH_STEPS * path.length + 2 * BYTE_STEPS * changed.length);
-    changed = removeField(changed, path);
+    changed = removeField(changed, path, version >= TYPED_VERSION);
   }
   return changed;
 }
@@ -85,8 +89,8 @@ export class RowUpdater {
 
   constructor({ assignments, removals, where }: Update, version?: number) {
     const fields = new FieldList(version);
-    this.#changes = { assignments: assignments.map(({ path }) => path), removals };
-    this.#where = where && new Compiler(fields).test(where);
+    this.#changes = { assignments: assignments.map(({ path }) => path), removals, version };
+    this.#where = where && new Compiler(fields, { checks: 'change' }).test(where);
     this.#values = assignments.map(({ value }) => compileAssignment(value, fields));
     this.#document = fields.readNumber([]);
     this.#view = new RowView(fields);

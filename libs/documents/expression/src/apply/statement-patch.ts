@@ -5,7 +5,7 @@ import { RowOrder } from '../evaluate/row-order.ts';
 import { FieldList, type Row, RowView } from '../evaluate/row-view.ts';
 import { PatchError } from '../patch/patch-error.ts';
 import { STORED_BYTE_STEPS } from '../patch/patch.ts';
-import { FieldError } from '../patch/set-field.ts';
+import { FieldError } from '../value/field-error.ts';
 import { listOf, optional, recordOf, TEXT, variantOf } from '../program/codec.ts';
 import { stepsOfExpressions } from '../program/expression-steps.ts';
 import type { Assignment, Expression, OrderItem } from '../program/expression.ts';
@@ -191,7 +191,7 @@ class CompiledChange {
   constructor(change: Change, version: number) {
     this.#version = version;
     const fields = new FieldList(version);
-    const compiler = new Compiler(fields);
+    const compiler = new Compiler(fields, { checks: 'change' });
     const { where, orderBy = [] }: Partial<Selected> = change.kind === 'upsert' ? {} : change;
     this.#where = where && compiler.test(where);
     this.#order = new RowOrder(compiler, orderBy);

@@ -2,6 +2,7 @@ import { formatPath } from '@holdfast/index';
 import type { Expression } from '../program/expression.ts';
 import { listOperands } from '../program/operands.ts';
 import { Compiler, OperandError, toWrite, type Write } from './compiler.ts';
+import { MismatchError } from './mismatch-error.ts';
 import type { FieldList, RowView } from './row-view.ts';
 
 /** Longest name of a field in the reason of a failure, in characters. */
@@ -12,7 +13,7 @@ const NAME_CHARS_MAX = 100;
  * data. So the result is JSON in one of two forms: an array with the new value, or a string that says why there is none.
  */
 export function compileAssignment(expression: Expression, fields: FieldList): Write {
-  const compiler = new Compiler(fields, { isStrict: true });
+  const compiler = new Compiler(fields, { isStrict: true, checks: 'change' });
   const write =
     expression.kind === 'path' ? compiler.json(expression) : toWrite(compiler.assigned(expression));
   const operands = fieldsIn(expression).map((field) => ({ field, evaluate: compiler.value(field) }));
@@ -33,6 +34,7 @@ export function compileAssignment(expression: Expression, fields: FieldList): Wr
       const json = write(view);
       return json === undefined ? JSON.stringify(whyNull(view)) : `[${json}]`;
     } catch (error) {
+      if (error instanceof MismatchError) return JSON.stringify(error.reason);
       if (!(error instanceof OperandError)) throw error;
       return JSON.stringify(error.message);
     }

@@ -8,30 +8,48 @@ import {
   findElementCollation,
   withoutTimeCast,
 } from '../program/expression.ts';
-import { findPrecision } from '../program/meaning.ts';
+import { findPrecision, TYPED_VERSION } from '../program/meaning.ts';
 import { type Literal, literalType } from '../program/placeholder.ts';
 import { createCalculator, opposite } from '../value/arithmetic.ts';
-import { decodeValue, isArray, visitElements } from '../value/elements.ts';
+import { decodeValue, isArray, listElements, visitElements } from '../value/elements.ts';
 import { FUNCTIONS } from '../value/functions.ts';
 import { LikePattern, PATTERN_CHAR_STEPS } from '../value/like.ts';
 import { callFunction } from '../value/scalar-function.ts';
 import { collationSteps, stepsOfJson, stepsOfScan, TIME_STEPS, valueSteps } from '../value/steps.ts';
-import { isNull, toJsonText, toOrderedBytes, typeName, type Value, writeOrdered } from '../value/value.ts';
+import { isNull, isSummable, toJsonText, toOrderedBytes, type Value, writeOrdered } from '../value/value.ts';
+import { type Test, withChecks, type WrapPredicate } from './checked-condition.ts';
 import { compareOrdered, compareValues, MIRRORED, not, type Truth } from './compare.ts';
 import { fieldAgainstConstant, fieldIsNull } from './field-comparison.ts';
 import { hasElement } from './has-element.ts';
 import { compileMember } from './member.ts';
+import { describeType, notNumberError, throughArrayError } from './mismatch-error.ts';
 import type { FieldList, RowView } from './row-view.ts';
 
 export type Evaluate = (view: RowView) => Value;
-export type Test = (view: RowView) => Truth;
+export type { Test };
 /** Returns JSON text, or undefined for a missing value. */
 export type Write = (view: RowView) => string | undefined;
 /** Appends the value in its ordered form. */
 export type Order = (view: RowView, writer: OrderedWriter) => void;
 
+interface CompilerOptions {
+  /** An operator or a function without a result throws an {@link OperandError} instead of returning null. */
+  readonly isStrict?: boolean;
+  /**
+   * Which stored values of the wrong type throw a `MismatchError`. With `query`, the default, those that are summed, or are compared
+   * with a key or a time. With `change`, also a path through an array, and a value that makes a condition true by being unequal.
+   */
+  readonly checks?: 'none' | 'query' | 'change';
+  /** Takes the place of the checks of conditions. */
+  readonly wrap?: WrapPredicate;
+}
+
+/** Functions of numbers, through which a value can become part of a sum. */
+const OF_NUMBERS: ReadonlySet<string> = new Set(['ABS', 'CEIL', 'FLOOR', 'ROUND']);
 /** Expressions that pass on a value as it is. */
 const COPIES: ReadonlySet<Expression['kind']> = new Set(['literal', 'path', 'member', 'variable']);
+/** In the collation `time`, the tag of a value that is neither a time nor null. */
+const NOT_A_TIME = Tag.null;
 /** Steps to evaluate an operator or an operand for one element. Unlike for a row, nothing else hides their constant cost. */
 const REPEATED_EXPRESSION_STEPS = 15;
 
@@ -47,11 +65,18 @@ export class OperandError extends Error {
 export class Compiler {
   readonly #fields: FieldList;
   readonly #isStrict: boolean;
+  readonly #checks: NonNullable<CompilerOptions['checks']>;
+  readonly #wrap: WrapPredicate | undefined;
+  /** Where the expression stands that is being compiled. */
+  #isInCondition = false;
+  #isNegated = false;
+  #isSummed = false;
 
-  /** @param isStrict an operator or a function without a result throws an {@link OperandError} instead of returning null */
-  constructor(fields: FieldList, { isStrict = false } = {}) {
+  constructor(fields: FieldList, { isStrict = false, checks = 'query', wrap }: CompilerOptions = {}) {
     this.#fields = fields;
     this.#isStrict = isStrict;
+    this.#checks = fields.version < TYPED_VERSION ? 'none' : checks;
+    this.#wrap = wrap;
   }
 
   value(expression: Expression): Evaluate {
@@ -75,9 +100,13 @@ export class Compiler {
       }
       case 'path': {
         const field = this.#fields.readNumber(expression.path);
+        const isChecked = this.#checks === 'change' && !this.#isInCondition;
         return (view) => {
           const start = view.start(field);
-          return start === -1 ? undefined : decodeValue(view.json, start, view.end(field), view.budget);
+          if (start !== -1) return decodeValue(view.json, start, view.end(field), view.budget);
+          const steps = isChecked ? view.findArray(expression.path) : undefined;
+          if (steps === undefined) return undefined;
+          throw throughArrayError(view.row.key, expression.path, steps);
         };
       }
       case 'variable': {
@@ -91,7 +120,7 @@ export class Compiler {
       case 'case':
         return this.#case(expression.operands, (result) => this.value(result), null);
       case 'negate': {
-        const operand = this.value(expression.operand);
+        const operand = this.#number(expression.operand);
         const precision = findPrecision([], this.#fields.version);
         return (view) => {
           const value = operand(view);
@@ -103,12 +132,16 @@ export class Compiler {
       case 'call': {
         const { name } = expression;
         const called = FUNCTIONS[name];
-        const operands = expression.operands.map((operand) => this.value(operand));
+        const operands = expression.operands.map((operand) =>
+          OF_NUMBERS.has(name) ? this.#number(operand) : this.value(operand),
+        );
         if (name === 'COALESCE') return firstValue(operands, null);
         const precision = findPrecision(expression.operands, this.#fields.version);
+        const checkSum = name === 'ARRAY_SUM' ? this.#checkElements(expression.operands[0]) : undefined;
         return (view) => {
           const values = operands.map((operand) => operand(view));
           const result = callFunction(called, values, view.budget, precision);
+          if (result === null) checkSum?.(view, values[0]);
           // The second operand of CAST is the name of the type.
           if (name === 'CAST') return result ?? this.#noResult(`CAST to ${values[1] as string}`, [values[0]]);
           return result ?? this.#noResult(called.isOperator ? called.usage : name, values);
@@ -165,7 +198,59 @@ export class Compiler {
     };
   }
 
+  /** As {@link operand}, for that of SUM or AVG. A value other than a number must not drop out of the sum, nor make its term NULL. */
+  summed(expression: Expression): Evaluate {
+    this.#isSummed = true;
+    const evaluate = this.value(expression);
+    this.#isSummed = false;
+    return (view) => {
+      const value = evaluate(view);
+      view.budget.charge(valueSteps(value));
+      return checkNumber(view, expression, value);
+    };
+  }
+
+  /** The operand of an operation on numbers. */
+  #number(expression: Expression): Evaluate {
+    const evaluate = this.value(expression);
+    if (!this.#isSummed || this.#isInCondition) return evaluate;
+    return (view) => checkNumber(view, expression, evaluate(view));
+  }
+
+  /** For an array whose `ARRAY_SUM` has no result. */
+  #checkElements(operand: Expression): ((view: RowView, array: Value) => void) | undefined {
+    if (this.#checks === 'none') return undefined;
+    if (this.#isInCondition) return (view) => void (view.hasMismatch = true);
+    return (view, array) => {
+      const value = isArray(array)
+        ? listElements(array, view.budget).find((element) => !isSummable(element))
+        : undefined;
+      if (value !== undefined) throw notNumberError({ key: view.row.key, operand, value, isElement: true });
+    };
+  }
+
   test(expression: Expression): Test {
+    const isOutermost = !this.#isInCondition;
+    this.#isInCondition = true;
+    const test = this.#test(expression);
+    this.#isInCondition = !isOutermost;
+    if (this.#wrap !== undefined) {
+      const { kind } = expression;
+      return kind === 'and' || kind === 'or' || kind === 'not'
+        ? test
+        : this.#wrap(expression, test, this.#isNegated);
+    }
+    const [fields, checks] = [this.#fields, this.#checks];
+    if (!isOutermost || checks === 'none') return test;
+    return withChecks(expression, test, {
+      isChange: checks === 'change',
+      fields,
+      createCompiler: (isChange, wrap) =>
+        new Compiler(fields, { checks: isChange ? 'change' : 'query', wrap }),
+    });
+  }
+
+  #test(expression: Expression): Test {
     this.#fields.expressions++;
     switch (expression.kind) {
       case 'and':
@@ -179,7 +264,9 @@ export class Compiler {
         return (view) => not(none(view));
       }
       case 'not': {
+        this.#isNegated = !this.#isNegated;
         const operand = this.test(expression.operand);
+        this.#isNegated = !this.#isNegated;
         return (view) => not(operand(view));
       }
       case 'isNull': {
@@ -285,7 +372,9 @@ export class Compiler {
   }
 
   #arithmetic({ operator, ...sides }: Expression & { readonly kind: 'arithmetic' }): Evaluate {
-    const [left, right] = [this.value(sides.left), this.value(sides.right)];
+    const [left, right] = [sides.left, sides.right].map((side) =>
+      operator === '||' ? this.value(side) : this.#number(side),
+    );
     const calculate = createCalculator(
       operator,
       findPrecision([sides.left, sides.right], this.#fields.version),
@@ -314,7 +403,9 @@ export class Compiler {
     return (view) => {
       writer.clear();
       write(view, writer);
-      return writer.view();
+      const ordered = writer.view();
+      if (ordered[0] === NOT_A_TIME) view.hasMismatch = true;
+      return ordered;
     };
   }
 
@@ -373,7 +464,9 @@ export class Compiler {
         writer.clear();
         write(view, writer);
         const ordered = writer.view();
-        return ordered[0] <= Tag.null ? null : known.has(keyText(ordered));
+        if (ordered[0] > Tag.null) return known.has(keyText(ordered));
+        if (collation === 'time' && ordered[0] === NOT_A_TIME) view.hasMismatch = true;
+        return null;
       };
     });
   }
@@ -454,9 +547,13 @@ function firstValue(operands: readonly Evaluate[], missing: null | undefined): E
 
 /** Names only the type, and zero: a caller who may change a row need not have the right to read it. */
 function describe(value: Value): string {
-  if (value === 0) return 'zero';
-  const type = typeName(value);
-  return `${type === 'array' || type === 'object' ? 'an' : 'a'} ${type}`;
+  return value === 0 ? 'zero' : describeType(value);
+}
+
+/** @throws MismatchError */
+function checkNumber(view: RowView, operand: Expression, value: Value): Value {
+  if (isSummable(value)) return value;
+  throw notNumberError({ key: view.row.key, operand, value });
 }
 
 function newWriter(): OrderedWriter {

@@ -1,10 +1,11 @@
-import { FieldReader, formatPath, type JsonPath } from '@holdfast/index';
+import { FieldReader, type JsonPath } from '@holdfast/index';
 import { concatBytes, decodeUtf8, EMPTY_BYTES, keyText, utf8 } from '@holdfast/io';
 import { isJsonType } from '@holdfast/wire';
-import { ALL_ELEMENTS, type ColumnName, KEY_BYTES, LEASE_ID } from '../program/expression.ts';
+import { type ColumnName, KEY_BYTES, LEASE_ID } from '../program/expression.ts';
 import { TYPED_VERSION } from '../program/meaning.ts';
 import type { Value } from '../value/value.ts';
 import { WorkBudget } from '../value/work-budget.ts';
+import { describeArrayPath } from './mismatch-error.ts';
 
 /** A row as the storage engine returns it. */
 export interface Row {
@@ -30,6 +31,8 @@ export class FieldList {
   readonly paths: JsonPath[] = [];
   /** The number of operators and operands that were compiled with these fields. */
   expressions = 0;
+  /** The rows are those of a join, with one member for each keyspace. */
+  isJoined = false;
   readonly #numbers = new Map<string, number>();
   /** The version of the commands whose meaning the expressions have. */
   readonly version: number;
@@ -50,6 +53,8 @@ export class FieldList {
 const EXPRESSION_STEPS = 3;
 /** Steps to format a time. */
 const DATE_STEPS = 100;
+/** Steps to prepare the search for one step of a path. */
+const SEARCH_STEPS = 200;
 
 const NO_ROW: Row = {
   key: EMPTY_BYTES,
@@ -76,6 +81,8 @@ export class RowView {
   parameters: readonly Value[] = [];
   /** The result of the instruction `now`. */
   nowMs = 0;
+  /** A predicate has met a value of the wrong type. Its condition resets it, and decides whether that matters. */
+  hasMismatch = false;
   /** The current elements of `UNNEST` and of quantifiers, by the numbers of their variables. */
   readonly variables: Value[] = [];
   /** Expressions charge it. Whoever moves the view to the next row takes the steps of the last one. */
@@ -133,11 +140,22 @@ export class RowView {
   /** Explains a probable mistake that the current row shows: a path that names a member of an array, and so finds nothing. */
   findWarning(): string | undefined {
     const found = this.#fields.memberOfArray;
-    if (found === undefined) return undefined;
-    const path = this.#paths[found.field];
-    const array = found.steps === 0 ? ['_value'] : path.slice(0, found.steps);
-    const elements = formatPath([...array, ALL_ELEMENTS, ...path.slice(found.steps)]);
-    return `${formatPath(path)} is missing in rows in which ${formatPath(array)} is an array; to search its elements, write 'x' IN ${elements}`;
+    return found && describeArrayPath(this.#paths[found.field], found.steps);
+  }
+
+  /** Whether any path names a member of an array in the current row. */
+  get meetsArray(): boolean {
+    return this.#fields.memberOfArray !== undefined;
+  }
+
+  /** If a path names a member of an array in the current row: the number of its steps that lead to that array. @throws CostError */
+  findArray(path: JsonPath): number | undefined {
+    if (!this.meetsArray) return undefined;
+    const { bytes, start, end } = this.row;
+    this.budget.charge(SEARCH_STEPS * path.length + end - start);
+    const reader = new FieldReader([path]);
+    reader.read(bytes, start, end);
+    return reader.memberOfArray?.steps;
   }
 
   /** Position of the field in {@link json}; -1 when it is missing. */

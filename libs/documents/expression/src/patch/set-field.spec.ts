@@ -2,7 +2,8 @@ import { decodeUtf8, utf8 } from '@holdfast/io';
 import { parsePath } from '@holdfast/index';
 import { expect, it } from 'vitest';
 import { EMPTY_OBJECT } from './json-text.ts';
-import { FieldError, removeField, setField, setMembers } from './set-field.ts';
+import { removeField, setField, setMembers } from './set-field.ts';
+import { FieldError } from '../value/field-error.ts';
 
 const set = (json: string, path: string, value: string): string =>
   setField(utf8(json), parsePath(path), value);
@@ -35,7 +36,7 @@ it('removes every occurrence of a member, and leaves the others as they are writ
     const kept = chosen.filter((member) => members.indexOf(member) >= 2).join(' , ');
     expect(remove(`{"o":{${chosen.join(' , ')}},"a":0}`, 'o.a')).toBe(`{"o":{${kept}},"a":0}`);
   }
-  expect(remove('{"a":[{"b":1}]}', 'a.b')).toBe('{"a":[{"b":1}]}');
+  expect(() => remove('{"a":[{"b":1}]}', 'a.b')).toThrow('a is an array');
   expect(remove('{"a":[{"b":1}]}', 'a[0].b')).toBe('{"a":[{}]}');
   expect(() => remove('x', 'a')).toThrow(FieldError);
 });

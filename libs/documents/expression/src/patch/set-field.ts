@@ -2,11 +2,7 @@ import { concatBriefly, decodeUtf8, utf8 } from '@holdfast/io';
 import { FieldReader, formatPath, type JsonPath } from '@holdfast/index';
 import { Char, skipSpace } from '@holdfast/json';
 import { EMPTY_OBJECT, removeMember } from '../patch/json-text.ts';
-
-/** A field that cannot be set. The message names the obstacle. */
-export class FieldError extends Error {
-  override readonly name = 'FieldError';
-}
+import { FieldError } from '../value/field-error.ts';
 
 /**
  * Sets a field of a document without changing any other byte: numbers keep their digits, and members their order.
@@ -78,12 +74,21 @@ function nested(path: JsonPath, value: string, parent: string): string {
  * Removes a member of an object, with all repetitions of its name, and changes no other member. A missing one is no error.
  *
  * @param path ends with a name
- * @throws FieldError when the value is not JSON
+ * @throws FieldError when the value is not JSON, or the path names a member of an array
  */
-export function removeField(json: Uint8Array, path: JsonPath): Uint8Array {
-  const reader = new FieldReader([path.slice(0, -1)]);
+export function removeField(json: Uint8Array, path: JsonPath, refusesArrays = true): Uint8Array {
+  const parentPath = path.slice(0, -1);
+  const reader = new FieldReader([parentPath]);
   if (!reader.read(json)) throw new FieldError('the value is not JSON');
   const parent = reader.start(0);
+  const steps =
+    parent !== -1 && json[parent] === Char.openArray ? parentPath.length : reader.memberOfArray?.steps;
+  if (refusesArrays && steps !== undefined) {
+    const array = formatPath(path.slice(0, steps)) || 'the document';
+    throw new FieldError(
+      `${formatPath(path)} cannot be removed, because ${array} is an array: name the position of an element`,
+    );
+  }
   if (parent === -1 || json[parent] !== Char.openObject) return json;
   return removeMember(json, parent, utf8(String(path.at(-1))));
 }

@@ -7,6 +7,8 @@ import { type Expression, literal } from './expression.ts';
 
 /** From this version of the commands on, decimals are exact, and values of the wrong type fail a change. */
 export const TYPED_VERSION = 7;
+/** Its meaning is also that of the conditions of feeds, which are stored, and which no row may stop. */
+export const UNTYPED_VERSION = 6;
 
 /** The precision of an operation on numbers. */
 export function findPrecision(operands: readonly Expression[], version = TYPED_VERSION): Precision {

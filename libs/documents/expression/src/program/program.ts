@@ -1,6 +1,7 @@
 import { decodeUtf8, equalBytes, hashBytes, LruMap, utf8 } from '@holdfast/io';
 import { findSyntaxProblem } from '@holdfast/json';
 import { CostError } from '../value/cost-error.ts';
+import { FieldError } from '../value/field-error.ts';
 import { valueOfJson } from '../value/value.ts';
 import { STEPS_MAX, WorkBudget } from '../value/work-budget.ts';
 import { type Codec, type Decoding, malformed, ProgramError } from './codec.ts';
@@ -32,7 +33,7 @@ export function toProgramJson<T>(codec: Codec<T>, body: T, isReplicated = false)
   return [PROGRAM_VERSION, [...constants.keys()], json];
 }
 
-/** Verifies and decodes a program. Evaluating the result throws nothing but a `CostError`, for any row. @throws ProgramError, CostError */
+/** Verifies and decodes a program. Evaluating the result throws nothing but a `CostError` or a `MismatchError`, for any row. @throws ProgramError, CostError */
 export function fromProgramJson<T>(codec: Codec<T>, json: unknown, isReplicated = false): Decoded<T> {
   const [version, texts, encoded]: readonly unknown[] = Array.isArray(json) ? json : [];
   if (version !== PROGRAM_VERSION || !Array.isArray(texts)) malformed(`version ${PROGRAM_VERSION}`);
@@ -124,12 +125,13 @@ function parse(text: string): unknown {
   }
 }
 
-/** Undefined if the function finds a program invalid or too large. */
+/** Undefined if the function finds a program invalid or too large, or a value of the wrong type. */
 export function unlessInvalid<T>(compute: () => T): T | undefined {
   try {
     return compute();
   } catch (error) {
-    if (error instanceof ProgramError || error instanceof CostError) return undefined;
+    if (error instanceof ProgramError || error instanceof CostError || error instanceof FieldError)
+      return undefined;
     throw error;
   }
 }

@@ -7,7 +7,7 @@ import { GroupKeyMap, toGroupKey } from './group-key.ts';
 import type { Precision } from './precision.ts';
 import type { FunctionTable } from './scalar-function.ts';
 import { valueSteps } from './steps.ts';
-import { isNull, JsonText, toJsonText, type Value } from './value.ts';
+import { isNull, isSummable, JsonText, toJsonText, type Value } from './value.ts';
 import type { WorkBudget } from './work-budget.ts';
 
 /** Most operands of a constructor. */
@@ -64,11 +64,13 @@ function sum([array]: readonly Value[], budget: WorkBudget, precision: Precision
   if (!isArray(array)) return null;
   const total = new ExactSum(false, budget, precision);
   total.add(0);
+  let hasResult = true as boolean;
   visitElements(array, budget, (element) => {
     total.add(element);
-    return true;
+    // Commands of version 6 skip the other values.
+    return (hasResult = precision === 'double' || isSummable(element));
   });
-  return total.result();
+  return hasResult ? total.result() : null;
 }
 
 function overlap([a, b]: readonly Value[], budget: WorkBudget): Value {

@@ -24,6 +24,11 @@ export function isNumeric(value: Value): value is Numeric {
   return typeof value === 'number' || value instanceof Decimal;
 }
 
+/** Whether a sum can take a value: a number, or NULL, which it skips. */
+export function isSummable(value: Value): boolean {
+  return isNumeric(value) || isNull(value) || typeName(value) === 'number';
+}
+
 /** Reads the valid JSON value in `[start, end)`. */
 export function readValue(json: Uint8Array, start: number, end: number): Value {
   switch (json[start]) {

@@ -1,6 +1,7 @@
 import { type Change, type Expression, type FieldChanges, KEY_BYTES, LEASE_ID } from '@holdfast/expression';
 import type { ChangeStatement, SelectItem } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
+import { FAILURE } from '../plan/change-query.ts';
 import { planSelect, type RowsPlan } from '../plan/select-plan.ts';
 import { Insertion } from './insertion.ts';
 import { Returning } from './returning.ts';
@@ -51,6 +52,7 @@ export function planChange(text: string, statement: ChangeStatement): ChangePlan
       : kind === 'update' || returning?.readsDocument;
   const items = [
     KEY,
+    FAILURE,
     column('_revision'),
     ...(kind === 'delete' && returning === undefined ? [] : [column('_content_type'), column('_expires_at')]),
     ...(kind !== 'delete' && readsDocument === true ? [LEASE] : []),

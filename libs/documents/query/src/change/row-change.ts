@@ -2,6 +2,7 @@ import type { Row } from '@holdfast/expression';
 import { FieldReader } from '@holdfast/index';
 import { decodeUtf8, EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { parseBytes } from '../message/query-request.ts';
+import { FAILURE_COLUMN } from '../plan/change-query.ts';
 
 /** One row of a change, as the query returned it. */
 export interface FoundRow {
@@ -16,11 +17,13 @@ export interface FoundRow {
   readonly document: Uint8Array;
   /** The results of the assignments: see `compileAssignment`. */
   readonly values: readonly string[];
+  /** Why the condition cannot decide about the row. It then has only its key. */
+  readonly failure?: string | undefined;
 }
 
 /** The row is an object, and a new value is in an array. */
 const ENVELOPE_LEVELS = 2;
-const HEAD = ['_key', '_revision', '_content_type', '_expires_at', 'lease'];
+const HEAD = ['_key', '_revision', '_content_type', '_expires_at', 'lease', FAILURE_COLUMN];
 
 /**
  * Reads a row of the query for a change.
@@ -45,6 +48,7 @@ export function readFoundRow(text: string, assignments: number): FoundRow {
     contentType: (member(2) as string | undefined) ?? '',
     expiresAtMs: typeof expiresAt === 'string' ? Date.parse(expiresAt) : 0,
     lease: (member(4) as number | null | undefined) ?? undefined,
+    failure: (member(5) as string | null | undefined) ?? undefined,
     document: document.slice(),
     values: values.map((value) => decodeText(value ?? EMPTY_BYTES)),
   };

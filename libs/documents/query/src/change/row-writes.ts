@@ -1,4 +1,4 @@
-import { buildNewDocument, CostError, FieldError, type Pacing } from '@holdfast/expression';
+import { buildNewDocument, CostError, FieldError, MismatchError, type Pacing } from '@holdfast/expression';
 import { keyText, utf8 } from '@holdfast/io';
 import { HoldfastError, isJsonType, VALUE_BYTES_MAX } from '@holdfast/wire';
 import type { Insertion } from './insertion.ts';
@@ -84,6 +84,7 @@ export async function* buildWrites(
 }
 
 async function change(planned: PlannedStatement, row: FoundRow, context: RowContext): Promise<RowWrite> {
+  if (row.failure !== undefined) throw new FieldError(row.failure);
   if (planned.kind === 'delete') return { ...row, kind: 'delete' };
   const document = await buildNewDocument(row, planned, context.pacing, context.checkDeadline);
   return { ...row, kind: 'update', document };
@@ -130,6 +131,7 @@ export type PermitWrite = (key: Uint8Array) => boolean;
 
 /** The failure of a row in the terms of the API. @throws errors that are not caused by the row */
 export function toRowError(error: unknown): HoldfastError {
+  if (error instanceof MismatchError) return new HoldfastError('HF_QUERY_INVALID', { detail: error.reason });
   if (error instanceof FieldError) return new HoldfastError('HF_QUERY_INVALID', { detail: error.message });
   if (error instanceof CostError) return new HoldfastError('HF_QUERY_TOO_LARGE', { detail: error.message });
   if (error instanceof HoldfastError) return error;

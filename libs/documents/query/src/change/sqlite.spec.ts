@@ -136,7 +136,10 @@ it('changes the same rows in the same way as SQLite, and leaves a row alone wher
         if (change === 'deleted') documents.delete(key);
         else documents.set(key, change);
       }
-      expect(applied.length, context).toBe(sqlite.prepare(theirs).run().changes);
+      const mismatched = [...changes].filter(([, change]) => String(change).includes('is not equal to'));
+      if (!where[0].includes('NOT')) expect(mismatched, context).toEqual([]);
+      const others = `_key NOT IN (${mismatched.map(([key]) => `'${key}'`).join()})`;
+      expect(applied.length, context).toBe(sqlite.prepare(`${theirs} AND ${others}`).run().changes);
       totals.changed += applied.length;
       totals.failed += changes.size - applied.length;
       for (const { _key: key, d } of sqlite.prepare('SELECT _key, d FROM t').all()) {

@@ -1,4 +1,4 @@
-import { CostError, isAmong } from '@holdfast/expression';
+import { CostError, isAmong, MismatchError } from '@holdfast/expression';
 import { decodeUtf8, equalBytes, formatKey, type Revision } from '@holdfast/io';
 import {
   HoldfastError,
@@ -31,7 +31,8 @@ export function changedAll(changed: number, revision: number, rows: readonly str
 
 /** An error that has occurred while the result of an applied statement was computed. */
 export function asApplied(error: unknown, changed: number): unknown {
-  if (!(error instanceof HoldfastError || error instanceof CostError)) return error;
+  if (!(error instanceof HoldfastError || error instanceof CostError || error instanceof MismatchError))
+    return error;
   const { code, outcome, detail, retryable } = toRowError(error);
   if (outcome === 'applied') return error;
   return new HoldfastError(code, {

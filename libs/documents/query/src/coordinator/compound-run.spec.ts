@@ -19,7 +19,7 @@ function shop(): MemoryCluster {
     rows: rows({
       o1: { customer: 'ada', total: 14, items: [{ sku: 'pen' }, { sku: 'ink' }] },
       o2: { customer: 'bob', total: 6, items: [{ sku: 'gone' }] },
-      o3: { customer: 7, total: 20 },
+      o3: { customer: '7', total: 20 },
     }),
   });
   cluster.keyspaces.set('customers', {

@@ -1,4 +1,4 @@
-import { ATOMIC_ROWS_MAX, CostError } from '@holdfast/expression';
+import { ATOMIC_ROWS_MAX, CostError, MismatchError } from '@holdfast/expression';
 import { assert } from '@holdfast/io';
 import { hasCode, wallMsOfRevision } from '@holdfast/wire';
 import { toInsertedRows, withSourceExpiry } from '../change/inserted-rows.ts';
@@ -66,6 +66,7 @@ export class InsertSourceRun {
       const isOfRows =
         error instanceof QueryError ||
         error instanceof CostError ||
+        error instanceof MismatchError ||
         hasCode(error, 'HF_QUERY_INVALID') ||
         hasCode(error, 'HF_QUERY_TOO_LARGE');
       if (!isOfRows) throw error;

@@ -1,4 +1,4 @@
-import { valueOfJson } from '@holdfast/expression';
+import { MismatchError, valueOfJson } from '@holdfast/expression';
 import { assert } from '@holdfast/io';
 import { hasCode, HoldfastError } from '@holdfast/wire';
 import { formatExpression } from '../bind/format-expression.ts';
@@ -7,7 +7,7 @@ import { type FirstRows, JoinSource } from '../join/join-source.ts';
 import { JOIN_BATCH_ROWS_MAX } from '../join/table-join.ts';
 import type { SentStatement } from '../message/query-request.ts';
 import type { PlanStep } from '../plan/explain.ts';
-import type { JoinPlan } from '../plan/join-plan.ts';
+import { type JoinPlan, withKeys } from '../plan/join-plan.ts';
 import { PAGE_ROWS_MAX, SPANS_MAX } from '../plan/single-paths.ts';
 import { needsIndex, planTable } from '../plan/table-plan.ts';
 import type { Pause } from './group-checkpoint.ts';
@@ -61,6 +61,23 @@ export class JoinRun {
     pause?: Pause,
     ahead?: ReadAhead,
   ): Promise<SelectPage> {
+    try {
+      return await this.#page(cursor, rowsMax, pause, ahead);
+    } catch (error) {
+      if (!(error instanceof MismatchError)) throw error;
+      // Joined rows have only the keys that the statement uses. With all of them, the same error names its row.
+      const again = new JoinRun(this.#scope, withKeys(this.#plan)).#page(cursor, rowsMax, pause, ahead);
+      const named: unknown = await again.catch((other: unknown) => other);
+      throw named instanceof MismatchError ? named : error;
+    }
+  }
+
+  async #page(
+    cursor: ResultPosition | undefined,
+    rowsMax: number,
+    pause?: Pause,
+    ahead?: ReadAhead,
+  ): Promise<SelectPage> {
     const scope = this.#scope;
     const page = new ResultPage(this.#plan.result, cursor, rowsMax, toPageResources(scope, pause, ahead));
     const { limit = rowsMax, offset } = page.plan;
@@ -71,7 +88,7 @@ export class JoinRun {
       memory: scope.memory,
       onRequest: (request) => page.onRequest(request),
       scan: (after) => this.#scan(after, isInKeyOrder(page.plan) ? limit + offset : batchRows),
-      lookUp: (table, values) => this.#lookUp(table, values),
+      lookUp: (...wanted) => this.#lookUp(...wanted),
       // For a caller with access to some keys only, each value is searched in each of their intervals.
       valuesMax: (table) => Math.max(1, Math.floor(SPANS_MAX / (this.#reader(table).rows.keys?.length ?? 1))),
     });
@@ -115,8 +132,12 @@ export class JoinRun {
     }
   }
 
-  async *#lookUp(table: number, values: readonly string[]): AsyncGenerator<readonly string[]> {
-    const query = await this.#query(table, values);
+  async *#lookUp(
+    table: number,
+    values: readonly string[],
+    mismatchOf?: number,
+  ): AsyncGenerator<readonly string[]> {
+    const query = await this.#query(table, values, mismatchOf);
     let position: ResultPosition | undefined;
     do {
       const page: SelectPage = await this.#read(table, query, position, STREAMED_ROWS_MAX);
@@ -143,11 +164,15 @@ export class JoinRun {
     return page;
   }
 
-  async #query(table: number, values: readonly string[]): Promise<TableQuery> {
+  async #query(table: number, values: readonly string[], mismatchOf?: number): Promise<TableQuery> {
     const { pacing } = this.#scope;
     if (pacing.isOver) await pacing.wait();
     const reader = this.#reader(table);
-    const plan = planTable(this.#scope.request.text, this.#plan, { table, values: values.map(valueOfJson) });
+    const plan = planTable(this.#scope.request.text, this.#plan, {
+      table,
+      values: values.map(valueOfJson),
+      mismatchOf,
+    });
     pacing.charge(plan.steps);
     return {
       reader,

@@ -1,4 +1,4 @@
-import { CostError, Pacer, type Pacing, RequestPacing, STEPS_MAX } from '@holdfast/expression';
+import { CostError, MismatchError, Pacer, type Pacing, RequestPacing, STEPS_MAX } from '@holdfast/expression';
 import type { Clock, KeyedMutex, Random, Revision } from '@holdfast/io';
 import { capture, createRetryMutex, revisionRefusal, type Transport } from '@holdfast/transport';
 import { Consistency, hasCode, HoldfastError } from '@holdfast/wire';
@@ -223,7 +223,8 @@ function checkFitsTransaction({ consistency = Consistency.strong, idempotencyKey
 
 /** Converts errors of the query library to those of the API. */
 function toApiError(error: unknown, hasCursor: boolean): unknown {
-  if (error instanceof QueryError) return new HoldfastError('HF_QUERY_INVALID', { detail: error.message });
+  if (error instanceof QueryError || error instanceof MismatchError)
+    return new HoldfastError('HF_QUERY_INVALID', { detail: error.message });
   if (error instanceof QueryRequestError)
     return new HoldfastError('HF_BAD_REQUEST', { detail: error.message });
   if (error instanceof CostError) return new HoldfastError('HF_QUERY_TOO_LARGE', { detail: error.message });

@@ -1,3 +1,4 @@
+import { MismatchError } from '@holdfast/expression';
 import { parseIndexField } from '@holdfast/index';
 import { Prng, randomInteger, randomPick } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
@@ -69,16 +70,23 @@ describe.each(['typed', 'plain'])('in the keyspace %s', (keyspace) => {
   it.each([
     ['due < NOW()', '1'],
     ['NOT due < CURRENT_TIMESTAMP', '0 2 3'],
-    ["due::timestamptz = '2026-12-18'", '2 3'],
     ["due = TIMESTAMPTZ '2026-12-18 01:00+01'", '2 3'],
     ["due BETWEEN '2026-12-18' AND NOW()", '2 3'],
     ["due IN [NOW(), '2026-12-17T23:00Z']", '1 2 3'],
     ["due > ANY([NOW(), '2026-12-19'])", '0'],
     ["due > NOW() - INTERVAL '1 hour'", '0 2 3'],
+    ["due = (SELECT due FROM typed WHERE _key = '3')", '2 3'],
+  ])('%s finds "%s", and fails for another value unless the field is declared', async (where, keys) => {
+    const text = `SELECT _key FROM ${keyspace} WHERE ${where}`;
+    if (keyspace === 'plain') await expect(select(text)).rejects.toThrow('is compared with a time');
+    expect(await select(keyspace === 'plain' ? `${text} AND due::timestamptz IS NOT NULL` : text)).toBe(keys);
+  });
+
+  it.each([
+    ["due::timestamptz = '2026-12-18'", '2 3'],
     ["due + INTERVAL '60' MINUTE = NOW()", '1'],
     ["NOW() - due >= '1 hour'", '1'],
     ["due::date = '2026-12-17'", '1'],
-    ["due = (SELECT due FROM typed WHERE _key = '3')", '2 3'],
     ['due IS NULL', '6'],
     ['due::timestamptz IS NULL', '4 5 6'],
     ["due::text = '2026-12-18'", '3'],
@@ -105,7 +113,10 @@ it.each([
   ['SELECT due::text, COUNT(*) FROM plain GROUP BY due HAVING due > 1', '5,1'],
   ["SELECT _key, MAX(due) AS last FROM typed GROUP BY _key HAVING last > '2026-12-18'", `0,${VALUES[0]}`],
   ['SELECT COUNT(*) AS due FROM typed HAVING due > 1', '7'],
-  ["SELECT a._key, b._key FROM typed a JOIN plain b ON b.due = a.due WHERE a._key >= '3'", '3,2 3,3'],
+  [
+    "SELECT a._key, b._key FROM typed a JOIN plain b ON b.due::timestamptz = a.due WHERE a._key >= '3'",
+    '3,2 3,3',
+  ],
   [
     "SELECT TIMESTAMPTZ '2026-01-02T03:04:05.000001+01' - INTERVAL '1 day 2 us'",
     '2026-01-01T02:04:04.999999Z',
@@ -211,7 +222,7 @@ it('a cast parameter that is null switches its condition off', async () => {
   ).toBe('7');
 });
 
-it('every access path finds the rows of a scan, whatever the types of the indexes are', async () => {
+it('every access path finds the rows of a scan or fails like it, whatever the types of the indexes are', async () => {
   const random = new Prng(1);
   const drawTime = (): string =>
     write(randomInteger(random, -4, 4), randomInteger(random, -23, 23), randomPick(random, ['T', ' ']));
@@ -287,11 +298,18 @@ it('every access path finds the rows of a scan, whatever the types of the indexe
     );
     const runs = runner.listAccessPaths(source.environment).map((path) => [runner, path] as const);
     for (const [one, path] of [...runs, [scanner, scanner.listAccessPaths(source.environment)[0]] as const]) {
-      const { rows, groups } = await one.runBy(path, source, request);
-      results.add(
-        rows.map((row) => row.text).join() + (/\d{4}-[^"]*/.exec(JSON.stringify(groups))?.[0] ?? ''),
-      );
+      try {
+        const { rows, groups } = await one.runBy(path, source, request);
+        results.add(
+          rows.map((row) => row.text).join() + (/\d{4}-[^"]*/.exec(JSON.stringify(groups))?.[0] ?? ''),
+        );
+      } catch (error) {
+        if (!(error instanceof MismatchError)) throw error;
+        results.add('fails');
+      }
     }
+    // An index finds the least or the greatest value without reading the other rows.
+    if (results.size > 1 && !text.includes('ORDER')) results.delete('fails');
     expect(results.size, text).toBe(1);
   }
 });

@@ -7,12 +7,14 @@ import {
   findExpression,
   listConjuncts,
   listOperands,
+  MismatchError,
   RowView,
   type Test,
   type Write,
 } from '@holdfast/expression';
 import type { SelectItem } from '../language/ast.ts';
 import { listAlternatives } from '../plan/access-path.ts';
+import { formatFailedRow, isChangeQuery } from '../plan/change-query.ts';
 import { fieldsUsed, listRowExpressions, type SelectPlan } from '../plan/select-plan.ts';
 import { OrderKeys } from './order-keys.ts';
 import { ROW_CHARS_MAX } from './result-size.ts';
@@ -43,6 +45,8 @@ export class CompiledSelect {
   /** What the operators cost for each row, whatever its values are. */
   readonly rowSteps: number;
   readonly #onGrown: (() => void) | undefined;
+  /** Of the current row of a change. */
+  #mismatch: MismatchError | undefined;
 
   /**
    * @param hidesKeys the caller cannot see all rows
@@ -58,19 +62,42 @@ export class CompiledSelect {
     const expressions = plan.where === undefined ? outputs : [plan.where, ...outputs];
     this.usedFields = fieldsUsed(expressions);
     this.rowSteps = OPERATOR_STEPS * countOperators(expressions);
-    this.where = plan.where === undefined ? () => true : compiler.test(plan.where);
+    if (plan.where === undefined) this.where = () => true;
+    else this.where = isChangeQuery(plan) ? this.#compileChange(plan.where) : compiler.test(plan.where);
+    // Only the whole condition tells whether a mismatch matters, and a part can be tested for a row that the caller cannot see.
+    const unchecked = new Compiler(this.fields, { checks: 'none' });
     // Nothing may be evaluated for a key that the caller cannot see.
     this.keyTests = listConjuncts(hidesKeys ? undefined : plan.where)
       .filter(isFunctionOfKey)
-      .map((one) => compiler.test(one));
+      .map((one) => unchecked.test(one));
     this.sides = listAlternatives(plan.where)
       .flat()
-      .map((side) => compiler.test(side));
+      .map((side) => unchecked.test(side));
     this.orderKeys = new OrderKeys(compiler, isRows ? plan.orderBy : []);
     this.columns = isRows ? compileColumns(plan.items, this.fields) : [];
     this.grouper = isRows ? undefined : new RowGrouper(plan, compiler);
     // Created last, because compiling the expressions adds the fields.
     this.view = new RowView(this.fields);
+  }
+
+  #compileChange(where: Expression): Test {
+    const test = new Compiler(this.fields, { checks: 'change' }).test(where);
+    return (view) => {
+      this.#mismatch = undefined;
+      try {
+        return test(view);
+      } catch (error) {
+        if (!(error instanceof MismatchError)) throw error;
+        this.#mismatch = error;
+        return true;
+      }
+    };
+  }
+
+  /** The result for the current row, which has passed {@link where}. @throws CostError, MismatchError */
+  formatRow(): string {
+    if (this.#mismatch === undefined) return objectText(this.columns, this.view);
+    return formatFailedRow(this.view.row.key, this.#mismatch);
   }
 
   /** Call this after each page. @param steps of all its rows */

@@ -30,7 +30,7 @@ it.each([
   ["DATE_TRUNC('hour', '2026-09-26T14:05:00Z', 'Pacific/Chatham')", '"2026-09-26T14:00:00.000Z"'],
   ['ARRAY_APPEND(tags, [n])', '[ "a", 1.50, null, 1.5,[7]]'],
   ['ARRAY_REMOVE(tags, 1.5)', '["a",null]'],
-  ['ARRAY_SUM(tags)', '3'],
+  ["ARRAY_SUM(ARRAY_REMOVE(tags, 'a'))", '3'],
   ['ARRAY_SUM([])', '0'],
   ['ARRAY_OVERLAP(tags, [NULL, 2])', 'false'],
   ['ARRAY_OVERLAP(tags, [15e-1])', 'true'],

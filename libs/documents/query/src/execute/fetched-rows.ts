@@ -2,7 +2,6 @@ import { compareOrders, type Pacing, type Row } from '@holdfast/expression';
 import { type KeyInterval, pureKernels } from '@holdfast/io';
 import type { RowsPlan } from '../plan/select-plan.ts';
 import { compileSelect, type PreparedCall } from './prepared-select.ts';
-import { objectText } from './compiled-select.ts';
 import type { PageWork } from './page.ts';
 import { RawFilter } from './raw-filter.ts';
 import { RESULT_CHARS_ENOUGH } from './result-size.ts';
@@ -35,7 +34,7 @@ export async function evaluateFetched(
   pacing: Pacing,
 ): Promise<Evaluated | undefined> {
   const compiled = compileSelect(plan, keys !== undefined, call);
-  const { view, where, orderKeys, columns, rowSteps } = compiled;
+  const { view, where, orderKeys, rowSteps } = compiled;
   const parameters = call?.values ?? [];
   const rawFilter = RawFilter.of(plan.where, pureKernels);
   const { orderBy, offset, limit = Number.POSITIVE_INFINITY } = plan;
@@ -54,7 +53,7 @@ export async function evaluateFetched(
         view.load(row);
         warning ??= view.findWarning();
         if (where(view) !== true) continue;
-        rows.push({ order: orderKeys.of(view).slice(), text: objectText(columns, view) });
+        rows.push({ order: orderKeys.of(view).slice(), text: compiled.formatRow() });
       } finally {
         const steps = rowSteps + view.budget.take();
         work.steps += steps;

@@ -22,7 +22,7 @@ import type { AccessPath, PlanningContext, Wanted } from '../plan/path-types.ts'
 import type { GroupsPlan, RowsPlan, SelectPlan } from '../plan/select-plan.ts';
 import { PAGE_ROWS_MAX } from '../plan/single-paths.ts';
 import { compileSelect, type PreparedCall } from './prepared-select.ts';
-import { type CompiledSelect, objectText } from './compiled-select.ts';
+import type { CompiledSelect } from './compiled-select.ts';
 import { Groups, type PartialGroup } from './groups.ts';
 import type { OrderKeys } from './order-keys.ts';
 import { RawFilter } from './raw-filter.ts';
@@ -310,7 +310,7 @@ export class SelectRunner {
   }
 
   #text(): string {
-    return objectText(this.#compiled.columns, this.#view);
+    return this.#compiled.formatRow();
   }
 }
 

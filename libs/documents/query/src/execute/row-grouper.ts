@@ -55,9 +55,10 @@ export class RowGrouper {
     const compiler = this.#compiler;
     const keys = groupBy.map((expression) => compiler.operand(expression));
     const collations = groupBy.map((expression) => findCollation(expression));
-    const operands = aggregates.map(({ operand }) =>
-      operand === undefined ? () => true : compiler.operand(operand),
-    );
+    const operands = aggregates.map(({ name, operand }) => {
+      if (operand === undefined) return () => true;
+      return name === 'SUM' || name === 'AVG' ? compiler.summed(operand) : compiler.operand(operand);
+    });
     this.#operands = operands;
     // These are reused for all rows.
     const values = keys.map((): Value => null);

@@ -331,11 +331,14 @@ export class RowReader {
     visit: Visit,
   ): Promise<Position | undefined> {
     const tests = branches.map(({ condition }) => this.#getTest(condition));
-    // A row belongs to the first branch whose condition it satisfies. Other branches can read it too.
-    const visitOnce = (branch: number): Visit => {
-      const earlier = tests.slice(0, branch + 1);
-      return () => (earlier.findIndex((test) => test(this.#view) === true) === branch ? visit() : 'next');
-    };
+    // A row belongs to the first branch whose condition it satisfies. Other branches can read it too. One that satisfies none cannot
+    // match, but the whole condition has to see it, because it can have a value of the wrong type.
+    const visitOnce =
+      (branch: number): Visit =>
+      () => {
+        const first = tests.findIndex((test) => test(this.#view) === true);
+        return first === branch || first === -1 ? visit() : 'next';
+      };
     return this.#readInTurn(
       branches.map(({ path }) => path),
       from,

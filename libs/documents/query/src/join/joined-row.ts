@@ -1,4 +1,5 @@
-import { Compiler, FieldList, type Pacing, RowView } from '@holdfast/expression';
+import { Compiler, FieldList, MismatchError, type Pacing, RowView } from '@holdfast/expression';
+import { formatPath } from '@holdfast/index';
 import { EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { invalidCursor } from '@holdfast/wire';
 
@@ -71,6 +72,7 @@ export class JoinedView<Compiled> {
 
   constructor(pacing: Pacing, compile: (compiler: Compiler, fields: FieldList) => Compiled) {
     const fields = new FieldList();
+    fields.isJoined = true;
     this.compiled = compile(new Compiler(fields), fields);
     this.view = new RowView(fields);
     this.#pacing = pacing;
@@ -92,8 +94,19 @@ export class JoinedView<Compiled> {
         end: bytes.length,
       });
       return use(this.view);
+    } catch (error) {
+      throw error instanceof MismatchError ? locate(error, members) : error;
     } finally {
       this.#pacing.charge(ROW_STEPS + (bytes.length >>> 1) + this.view.budget.take());
     }
   }
+}
+
+/** Names the field as the statement does, and the key of its row if the joined row has that. */
+function locate(error: MismatchError, members: string): MismatchError {
+  const [table = 'the value', field] = error.path ?? [];
+  const rows = JSON.parse(`{${members}}`) as Partial<Record<string, { readonly _key?: unknown } | null>>;
+  const key = field === undefined ? undefined : rows[table]?._key;
+  const name = field === undefined ? String(table) : `${formatPath([table])}.${field}`;
+  return error.locate(typeof key === 'string' ? utf8(key) : EMPTY_BYTES, name);
 }

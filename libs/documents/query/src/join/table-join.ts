@@ -1,4 +1,5 @@
 import {
+  type Compiler,
   CostError,
   type Evaluate,
   GroupKeyMap,
@@ -12,8 +13,9 @@ import {
 } from '@holdfast/expression';
 import { decodeUtf8 } from '@holdfast/io';
 import type { GroupMemory } from '../execute/group-memory.ts';
+import { type CheckedSide, findMismatch } from '../plan/join-mismatch.ts';
 import type { JoinStep, KeyspaceStep } from '../plan/join-plan.ts';
-import { extendRow, type JoinedRow, JoinedView } from './joined-row.ts';
+import { extendRow, type JoinedRow, JoinedView, type Origin } from './joined-row.ts';
 
 /** Most rows whose matches are looked up together. An index is searched for up to 1,000 values. */
 export const JOIN_BATCH_ROWS_MAX = 250;
@@ -34,8 +36,9 @@ export interface JoinContext {
    * The rows of a joined keyspace whose searched fields have some of these values, in key order.
    *
    * @param values for each equality, a JSON array
+   * @param mismatchOf see `TableBindings`
    */
-  lookUp(table: number, values: readonly string[]): AsyncIterable<readonly string[]>;
+  lookUp(table: number, values: readonly string[], mismatchOf?: number): AsyncIterable<readonly string[]>;
   /** The most values that an index of the keyspace is searched for at once. */
   valuesMax(table: number): number;
 }
@@ -52,6 +55,8 @@ interface Expressions {
   /** The outer sides of the equalities, or the array of UNNEST. */
   readonly outer: readonly Evaluate[];
   readonly inner: readonly Evaluate[];
+  /** By equality. Each throws `MismatchError` for a row in which the inner side has a value of the wrong type. */
+  readonly innerChecks: readonly (Evaluate | undefined)[];
 }
 
 /** Joins one further table to rows, and keeps their order. */
@@ -66,6 +71,7 @@ export class TableJoin {
 
   #known = new GroupKeyMap<readonly string[]>();
   #knownChars = 0;
+  #isInnerChecked = false;
 
   constructor(step: JoinStep, table: number, context: JoinContext) {
     this.#step = step;
@@ -80,7 +86,10 @@ export class TableJoin {
       on: step.on && compiler.test(step.on),
       outer: isUnnest
         ? [compiler.value(step.array)]
-        : step.equalities.map(({ outer }) => compiler.operand(outer)),
+        : step.equalities.map((equality) => compileOuter(compiler, equality)),
+      innerChecks: isUnnest
+        ? []
+        : step.equalities.map(({ checkedInner }) => checkedInner && compileCheck(compiler, checkedInner)),
       inner: isUnnest ? [] : step.equalities.map(({ inner }) => compiler.operand(inner)),
     }));
   }
@@ -182,6 +191,7 @@ export class TableJoin {
     const lists = step.equalities.map(
       (_, i) => `[${[...new Set(probes.map(({ values }) => values[i]))].join()}]`,
     );
+    await this.#checkInner(step, lists, origin);
     let chars = 0;
     for await (const page of this.#context.lookUp(this.#table, lists)) {
       for (const json of page) {
@@ -205,6 +215,19 @@ export class TableJoin {
     return found;
   }
 
+  /** A lookup skips the rows whose values have the wrong type, so they are searched for separately. @throws MismatchError */
+  async #checkInner(step: KeyspaceStep, lists: readonly string[], origin: Origin): Promise<void> {
+    if (this.#isInnerChecked) return;
+    for (const [i, check] of this.#view.compiled.innerChecks.entries()) {
+      if (check === undefined) continue;
+      for await (const page of this.#context.lookUp(this.#table, lists, i))
+        for (const json of page)
+          this.#view.evaluate(extendRow({ origin, members: '' }, step.name, json), check);
+    }
+    // With further equalities, the search depends on their values.
+    this.#isInnerChecked = lists.length === 1;
+  }
+
   /** Undefined when a value is NULL, which equals nothing. */
   #probe(row: JoinedRow, sides: readonly Evaluate[]): Probe | undefined {
     return this.#view.evaluate(row, (view) => {
@@ -214,4 +237,28 @@ export class TableJoin {
       return { key, values: values.map((value) => toJsonText(value) ?? 'null') };
     });
   }
+}
+
+function compileOuter(
+  compiler: Compiler,
+  { outer, checkedOuter }: KeyspaceStep['equalities'][number],
+): Evaluate {
+  const evaluate = compiler.operand(outer);
+  if (checkedOuter === undefined) return evaluate;
+  const check = compileCheck(compiler, checkedOuter);
+  return (view) => {
+    const value = evaluate(view);
+    // Keys and times are strings.
+    if (typeof value !== 'string') check(view);
+    return value;
+  };
+}
+
+function compileCheck(compiler: Compiler, side: CheckedSide): Evaluate {
+  const evaluate = compiler.value(side.operand);
+  return (view) => {
+    const mismatch = findMismatch(side, evaluate(view));
+    if (mismatch === undefined) return undefined;
+    throw mismatch;
+  };
 }

@@ -80,6 +80,8 @@ const INVERSE: Readonly<Record<ComparisonOperator, ComparisonOperator>> = {
 const ELEMENT_MARK = '@';
 /** Precedes a path that is known to be a string because a function has a result for it. That is no reason to search its index. */
 const OPERAND_MARK = '?';
+/** In the collation `time`: the values that are neither times nor null. It is also where `TIME_MS` has no result. */
+const NOT_TIMES: KeyInterval = { start: PRESENT_TIMES.start, end: NOT_NULL.start };
 const NO_VARIABLES: Variables = new Map();
 /** The constraints of `IN`. The lookup of a join has hundreds of values, and routing, planning and checks all derive them. */
 const OF_LISTS = new WeakMap<Expression, Constraints>();
@@ -130,7 +132,7 @@ export function deriveConstraints(
       const elements = toElements(array, variables);
       if (!holds || operand.kind !== 'literal' || elements === undefined || isNull(operand.value)) return ANY;
       const collation = findElementCollation(condition);
-      const spans = [spanOfPrefix(toOrderedBytes(operand.value, collation))];
+      const spans = withNotTimes(array, collation, [spanOfPrefix(toOrderedBytes(operand.value, collation))]);
       return { ...ANY, elements: new Map([[formatCollated(formatPath(elements), collation), spans]]) };
     }
     case 'quantifier':
@@ -184,6 +186,8 @@ function ofField(
   const needsString = field.functions !== undefined || collation === 'time';
   if (needsString && spans.every(({ start }) => compareBytes(start, NOT_NULL.start) >= 0))
     fields.set(OPERAND_MARK + formatPath(field.path), [spanOfType('string')]);
+  else if (collation === 'time' && spans.every(({ start }) => compareBytes(start, NOT_TIMES.start) >= 0))
+    fields.set(OPERAND_MARK + formatPath(field.path), [NOT_NULL]);
   return { ...ANY, fields };
 }
 
@@ -213,13 +217,24 @@ function comparison(
     return operand.name === '_key' && collation === 'binary'
       ? { ...ANY, keys: keySpans(operator, value) }
       : ANY;
-  const own = ofField(operand, valueSpans(operator, toOrderedBytes(value, collation)), variables, collation);
+  const spans = valueSpans(operator, toOrderedBytes(value, collation));
+  const own = ofField(operand, withNotTimes(operand, collation, spans), variables, collation);
   const ms = collation === 'time' && operator !== '<>' ? toInstant(value)?.ms : undefined;
   if (ms === undefined) return own;
   // An index on `TIME_MS` of the operand finds the rows too.
   const instant: Expression = { kind: 'call', at: 0, name: 'TIME_MS', operands: [withoutTimeCast(operand)] };
   const inclusive = operator === '<' ? '<=' : operator === '>' ? '>=' : operator;
-  return both(own, comparison(instant, inclusive, { kind: 'literal', at: 0, value: ms }, variables));
+  const instants = valueSpans(inclusive, toOrderedBytes(ms, 'binary'));
+  return both(own, ofField(instant, withNotTimes(operand, collation, instants), variables));
+}
+
+/** An undeclared value that is no time fails a comparison with a time, so an index must find it as a scan does. */
+function withNotTimes(
+  operand: Expression,
+  collation: Collation,
+  spans: readonly KeyInterval[],
+): readonly KeyInterval[] {
+  return collation === 'time' && operand.type === undefined ? joinSpans([NOT_TIMES, ...spans]) : spans;
 }
 
 function valueSpans(operator: ComparisonOperator, value: Uint8Array): readonly KeyInterval[] {

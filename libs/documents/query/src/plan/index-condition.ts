@@ -5,6 +5,7 @@ import {
   JsonText,
   listConjuncts,
   listOperands,
+  mapOperands,
   toOrderedBytes,
   withoutTimeCast,
 } from '@holdfast/expression';
@@ -52,7 +53,8 @@ export function compileIndexCondition(
       `a condition has ${text.length} characters, the limit is ${INDEX_CONDITION_CHARS_MAX}`,
     );
   }
-  const { expression: condition, fields } = bind(text, keyspace, types);
+  const { expression, fields } = bind(text, keyspace, types);
+  const condition = withDeclaredTimes(expression);
   const byName = Map.groupBy(listConjuncts(condition), findTestedField);
   if (isEmpty(deriveConstraints(condition))) throw new DefinitionError('no row can satisfy the condition');
   // The index stores its condition as intervals of values.
@@ -71,6 +73,15 @@ export function compileIndexCondition(
     );
   }
   return { where: tests, fields };
+}
+
+/** No row can make an index fail, so one that is compared with a time and has another value is simply left out. */
+function withDeclaredTimes(condition: Expression): Expression {
+  const isCompared = condition.kind === 'comparison' || condition.kind === 'in';
+  const hasTime = isCompared && listOperands(condition).some(({ type }) => type === 'time');
+  return mapOperands(condition, (operand) =>
+    hasTime && operand.kind === 'path' ? { ...operand, type: 'time' } : withDeclaredTimes(operand),
+  );
 }
 
 function bind(text: string, keyspace: string, types: FieldTypes): BoundCondition {

@@ -15,6 +15,7 @@ import { formatExpression } from '../bind/format-expression.ts';
 import { castToTime, withType } from '../bind/type-rules.ts';
 import type { JoinedKeyspace, JoinedTable, JoinStatement } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
+import { type CheckedSide, toCheckedSide, toMismatchCondition } from './join-mismatch.ts';
 import { planSelect, type SelectPlan } from './select-plan.ts';
 
 // A join is an index nested-loop join in the order of FROM. The ranges return the fields that the statement uses of each keyspace,
@@ -28,6 +29,11 @@ interface JoinEquality {
   readonly inner: Expression;
   /** Over the joined rows of the earlier tables. */
   readonly outer: Expression;
+  /** The sides that can have values of the wrong type, over joined rows. */
+  readonly checkedInner: CheckedSide | undefined;
+  readonly checkedOuter: CheckedSide | undefined;
+  /** The condition of the rows of the keyspace whose inner side has such a value. */
+  readonly mismatched: Expression | undefined;
 }
 
 export interface KeyspaceStep extends JoinedKeyspace {
@@ -56,6 +62,15 @@ type Field = Expression & { readonly kind: 'path' | 'column' };
 /** @throws QueryError, also for a join without an equality @throws CostError */
 export function planJoin(text: string, statement: JoinStatement): JoinPlan {
   return new JoinPlanner(text, statement).plan();
+}
+
+/** The same join, whose rows have the keys of all its keyspaces. */
+export function withKeys(plan: JoinPlan): JoinPlan {
+  const key: Expression = { kind: 'column', at: 0, name: '_key' };
+  const steps = plan.steps.map((step) =>
+    step.kind === 'keyspace' ? { ...step, fields: new Map(step.fields).set('_key', key) } : step,
+  );
+  return { ...plan, steps };
 }
 
 export function allOf(operands: readonly Expression[]): Expression | undefined {
@@ -166,7 +181,21 @@ class JoinPlanner {
     const [own, earlier] = [this.#tablesOf(inner), this.#tablesOf(outer)];
     if (own.length !== 1 || own[0] !== table || earlier.length === 0 || earlier.includes(table))
       return undefined;
-    return { searched: withoutTables(inner), inner: this.#joined(inner), outer: this.#joined(outer) };
+    const checked = [toCheckedSide(sides[0], sides[1]), toCheckedSide(sides[1], sides[0])];
+    const [checkedInner, checkedOuter] = checked.map(
+      (side) => side && { ...side, operand: this.#joined(side.operand) },
+    );
+    return {
+      searched: withoutTables(inner),
+      inner: this.#joined(inner),
+      outer: this.#joined(outer),
+      checkedInner: checkedInner && {
+        ...checkedInner,
+        searchedKey: formatPath([this.#tables[earlier[0]].name, '_key']),
+      },
+      checkedOuter,
+      mismatched: checked[0] && withoutTables(toMismatchCondition(checked[0])),
+    };
   }
 
   #isOnlyOf(table: number, expression: Expression): boolean {

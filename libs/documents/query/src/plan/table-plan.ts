@@ -32,6 +32,8 @@ export interface TableBindings {
   readonly table: number;
   /** For each equality of the table: an array of the values to look up. */
   readonly values: readonly Value[];
+  /** The position of an equality: the query finds one row that has a value of the wrong type for it. */
+  readonly mismatchOf?: number | undefined;
 }
 
 /** The index for a join exists, but is not complete at the revision of the statement. */
@@ -46,13 +48,18 @@ interface LaterIndex extends Omit<UsableIndex, 'statistics'> {
 }
 
 /** The query for the rows of one keyspace of a join. @throws QueryError, CostError */
-export function planTable(text: string, { steps }: JoinPlan, { table, values }: TableBindings): SelectPlan {
+export function planTable(
+  text: string,
+  { steps }: JoinPlan,
+  { table, values, mismatchOf }: TableBindings,
+): SelectPlan {
   const step = steps.at(table);
   const arrays = values.filter(isArray);
   assert(step?.kind === 'keyspace' && arrays.length === step.equalities.length, 'each equality has values');
   const { at, keyspace, where, fields, orderBy, equalities } = step;
   const budget = new WorkBudget('planning the statement');
-  const searches = equalities.map(({ searched }, i): Expression => {
+  const searches = equalities.map(({ searched, mismatched }, i): Expression => {
+    if (i === mismatchOf && mismatched !== undefined) return mismatched;
     const items = listElements(arrays[i], budget).map((value): Expression => ({
       kind: 'literal',
       at,
@@ -69,7 +76,7 @@ export function planTable(text: string, { steps }: JoinPlan, { table, values }: 
     groupBy: [],
     having: undefined,
     orderBy,
-    limit: undefined,
+    limit: mismatchOf === undefined ? undefined : 1,
     offset: 0,
   });
   return needsIndex(step)

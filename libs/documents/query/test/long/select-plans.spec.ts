@@ -58,7 +58,7 @@ it.each(Array.from({ length: Number(process.env['HOLDFAST_TEST_PLAN_PARTS'] ?? 2
         expect(inOrder(found), `seed ${seed}: ${query}`).toEqual(inOrder(expected));
         // Aggregates read in the order of the path, and nothing hides a row that is read twice.
         const grouped = [
-          `SELECT b, COUNT(*) AS n, SUM(a) AS total FROM k WHERE ${where} GROUP BY b ORDER BY b`,
+          `SELECT b, COUNT(*) AS n, SUM(CAST(a AS NUMERIC)) AS total FROM k WHERE ${where} GROUP BY b ORDER BY b`,
           `SELECT ${randomPick(random, ['MIN', 'MAX'])}(${randomPick(random, ['a', 'b', 'd.x'])}) FROM k WHERE ${where}`,
           `SELECT DISTINCT ON (c) ${columns} FROM k WHERE ${where}${order}`,
           `SELECT _key, t FROM k, UNNEST(tags) AS t WHERE ${where} AND t <> 1`,

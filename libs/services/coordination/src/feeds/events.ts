@@ -1,7 +1,7 @@
 /** What a change becomes: no, one or two events, each as the JSON text of a message (docs/reference/feeds.md). */
 import { base64, base64Url, copyBytes, decodeUtf8, equalBytes, pureKernels, toHex } from '@holdfast/io';
 import { isPlainJson, JSON_DEPTH_MAX } from '@holdfast/json';
-import { CostError, createDocumentBudget, matchesCondition } from '@holdfast/expression';
+import { CostError, createDocumentBudget, matchesCondition, UNTYPED_VERSION } from '@holdfast/expression';
 import type { ChangeRecord } from '@holdfast/transport';
 import { ChangeKind, HoldfastError, isJsonType, wallMsOfRevision } from '@holdfast/wire';
 import { checkJson } from '../limits.ts';
@@ -73,7 +73,13 @@ function fulfils(where: Uint8Array, key: Uint8Array, version: Version | undefine
   const contentType = decodeUtf8(version.contentType) ?? '';
   const row = { key, revision, contentType, expiresAtMs: 0, bytes, start: 0, end: bytes.length, epoch: 0 };
   try {
-    return matchesCondition(where, row, wallMsOfRevision(revision), createDocumentBudget('the condition'), 6);
+    return matchesCondition(
+      where,
+      row,
+      wallMsOfRevision(revision),
+      createDocumentBudget('the condition'),
+      UNTYPED_VERSION,
+    );
   } catch (error) {
     if (!(error instanceof CostError)) throw error;
     // One row must not stop a feed, and an event too many is better than a missing one.

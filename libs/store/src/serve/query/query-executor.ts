@@ -21,7 +21,7 @@ import {
   type SentStatement,
   PAGE_READS_MAX,
 } from '@holdfast/query';
-import { CostError, type Pacer, PROGRAM_BYTE_STEPS } from '@holdfast/expression';
+import { CostError, MismatchError, type Pacer, PROGRAM_BYTE_STEPS } from '@holdfast/expression';
 import type { DataRequestReader, ErrorCode } from '@holdfast/wire';
 import { encodeSchemaJson } from '@holdfast/catalog';
 import type { NodeContext } from '../../base/node-context.ts';
@@ -75,7 +75,8 @@ export interface QueryRefusal {
 
 /** Undefined for errors that are not caused by the request. */
 export function toQueryRefusal(error: unknown): QueryRefusal | undefined {
-  if (error instanceof QueryError) return { code: 'HF_QUERY_INVALID', detail: error.message };
+  if (error instanceof QueryError || error instanceof MismatchError)
+    return { code: 'HF_QUERY_INVALID', detail: error.message };
   if (error instanceof QueryRequestError) return { code: 'HF_BAD_REQUEST', detail: error.message };
   if (error instanceof CostError) return { code: 'HF_QUERY_TOO_LARGE', detail: error.message };
   if (error instanceof IndexNotReadyError) return { code: 'HF_CONFLICT', detail: error.message };

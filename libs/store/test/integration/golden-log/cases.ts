@@ -427,6 +427,24 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
     readCheck('a + b = 12345678901234.5679', 1, { revision: 200, newestRevision: 111 }),
     answerCheck('SELECT a + b FROM k', '{"a":12345678901234.5679,"b":0}'),
   ],
+  'values of the wrong type': [
+    put(['{"n":2,"a":[1],"d":"2020-01-01"}', '{"n":"2","a":[1,"2"],"d":"soon"}', '{"n":2,"o":[{"x":1}]}']),
+    ...[
+      'n <> 1',
+      "n NOT IN (1, 3) AND TYPE(n) = 'number'",
+      'o.x IS NULL',
+      'o.x = 1',
+      'ARRAY_SUM(a) > 0',
+      'd < NOW()',
+      '_key = n',
+    ].flatMap((where) => ['0', '1', '2'].map((key) => condition(where, [key]))),
+    ...[
+      'UPDATE k SET m = 1 WHERE n <> 1',
+      'UPDATE k SET m = COALESCE(ARRAY_SUM(a), o.x, 0) WHERE TRUE',
+      'UPDATE k REMOVE o.x WHERE TRUE',
+      'DELETE FROM k WHERE o.x IS NULL AND NOT n = 1',
+    ].flatMap((text) => ['0', '1', '2'].map((key) => statement(text, [key]))),
+  ],
   'increments of decimals': [
     setSchema(
       '{"properties":{"d":{"$ref":"#/$defs/d"},"list":{"items":{"anyOf":[{"$ref":"#/$defs/d"},{"type":"null"}]}},"map":{"additionalProperties":{"format":"decimal"}}},"$defs":{"d":{"type":"number","format":"decimal"}}}',

@@ -6,6 +6,7 @@ import {
   type FindPrecision,
   givesSameAnswer,
   matchesCondition,
+  MismatchError,
   type Pacing,
   PatchError,
   type Row,
@@ -105,7 +106,8 @@ export class DocumentWork {
     try {
       result = matchesCondition(value.subarray(FINGERPRINT_BYTES), row, this.#nowMs, budget, this.#version);
     } catch (error) {
-      if (!(error instanceof ProgramError || error instanceof CostError)) throw error;
+      if (!(error instanceof ProgramError || error instanceof CostError || error instanceof MismatchError))
+        throw error;
       // Work that ends at a limit has not been charged.
       this.#steps += COMMAND_DOCUMENT_STEPS / 4;
       result = refusal(

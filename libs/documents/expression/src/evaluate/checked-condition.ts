@@ -1,0 +1,246 @@
+/**
+ * A condition fails for a row if its result depends on a value of the wrong type (ADR 0141). It is first evaluated as usual. Only if a
+ * mismatch can have mattered, it is evaluated again with each mismatched predicate as true, and as false. So a guard such as
+ * `TYPE(a) = 'number'` protects the predicates before it as well as those after it.
+ */
+import { type Expression, findCollation, findElementCollation, literal } from '../program/expression.ts';
+import { findExpression, listOperands } from '../program/operands.ts';
+import { literalType } from '../program/placeholder.ts';
+import { isArray, listElements } from '../value/elements.ts';
+import { TIME_STEPS } from '../value/steps.ts';
+import { toInstant } from '../value/time-functions.ts';
+import { elementTypes, isNull, JsonText, typeName, type TypeName, type Value } from '../value/value.ts';
+import type { Truth } from './compare.ts';
+import { type Found, MismatchError, notKeyError, notTimeError, unequalError } from './mismatch-error.ts';
+import type { FieldList, RowView } from './row-view.ts';
+
+export type Test = (view: RowView) => Truth;
+
+/** Replaces the test of a predicate other than AND, OR and NOT. @param isNegated it is under an odd number of NOTs */
+export type WrapPredicate = (predicate: Expression, test: Test, isNegated: boolean) => Test;
+
+/** What the checks need of the compiler, which depends on them. */
+interface Compiler {
+  value(expression: Expression): (view: RowView) => Value;
+  test(expression: Expression): Test;
+  repeated<T>(compile: () => T): readonly [compiled: T, steps: number];
+}
+
+/** What a condition, or one of its checks, is compiled with. */
+interface CheckOptions {
+  /** The row is changed if the condition is true. */
+  readonly isChange: boolean;
+  readonly fields: FieldList;
+  /** A compiler for the same fields that leaves the checks of conditions to `wrap`. */
+  readonly createCompiler: (isChange: boolean, wrap: WrapPredicate) => Compiler;
+}
+
+/** Adds the checks to the test of a condition. The result throws `MismatchError`. */
+export function withChecks(condition: Expression, test: Test, options: CheckOptions): Test {
+  const { isChange, fields } = options;
+  const hasPart = (isWanted: (part: Expression) => boolean): boolean =>
+    findExpression(condition, isWanted) !== undefined;
+  const isAlwaysChecked = hasPart((part) => comparesKey(part, fields) || searchesTimes(part));
+  if (!isChange && !isAlwaysChecked && !hasPart(mayNote)) return test;
+  const checksMatches = isChange && acceptsUnequal(condition, false);
+  let ofChanged: Check | undefined;
+  let ofOthers: Check | undefined;
+  return (view) => {
+    view.hasMismatch = false;
+    const truth = test(view);
+    const isSuspect = isAlwaysChecked || (view.hasMismatch as boolean);
+    // The further rules of a change apply only to the rows that it would change, because every plan reads those.
+    if (isChange && truth === true) {
+      if (isSuspect || checksMatches || view.meetsArray)
+        (ofChanged ??= new Check(condition, options)).run(view, true);
+    } else if (isSuspect)
+      (ofOthers ??= new Check(condition, { ...options, isChange: false })).run(view, truth === true);
+    return truth;
+  };
+}
+
+/** Evaluates a condition with assumed results for its mismatched predicates. */
+class Check {
+  readonly #options: CheckOptions;
+  readonly #test: Test;
+  readonly #steps: number;
+  /** Whether a mismatched predicate gets the result that favours a true condition, or the opposite one. */
+  #favours = false;
+  #first: MismatchError | undefined;
+
+  constructor(condition: Expression, options: CheckOptions) {
+    this.#options = options;
+    const compiler = options.createCompiler(options.isChange, (...predicate) => this.#assume(...predicate));
+    [this.#test, this.#steps] = compiler.repeated(() => compiler.test(condition));
+  }
+
+  /** @throws MismatchError unless the condition has this result whatever the mismatched predicates are; CostError */
+  run(view: RowView, isTrue: boolean): void {
+    // Inside CASE or IS NULL, either result of a predicate can favour the condition.
+    for (const favours of [!isTrue, isTrue]) {
+      this.#favours = favours;
+      view.budget.charge(this.#steps);
+      let isSame: boolean;
+      let first: MismatchError | undefined;
+      try {
+        isSame = (this.#test(view) === true) === isTrue;
+      } finally {
+        [first, this.#first] = [this.#first, undefined];
+      }
+      if (first === undefined) return;
+      if (!isSame) throw first;
+    }
+  }
+
+  #assume(predicate: Expression, test: Test, isNegated: boolean): Test {
+    let diagnosis: readonly [Diagnose, steps: number] | undefined;
+    return (view) => {
+      if (diagnosis === undefined) {
+        const compiler = this.#options.createCompiler(this.#options.isChange, (_, nested) => nested);
+        diagnosis = compiler.repeated(() => compileDiagnosis(predicate, compiler, this.#options));
+      }
+      view.budget.charge(diagnosis[1]);
+      const truth = test(view);
+      const mismatch = diagnosis[0](view, truth);
+      if (mismatch === undefined) return truth;
+      this.#first ??= mismatch;
+      return this.#favours !== isNegated;
+    };
+  }
+}
+
+/** Finds the mismatch of a predicate with this result. */
+type Diagnose = (view: RowView, truth: Truth) => MismatchError | undefined;
+
+function compileDiagnosis(
+  predicate: Expression,
+  compiler: Compiler,
+  { isChange, fields }: CheckOptions,
+): Diagnose {
+  const operands = listInputs(predicate);
+  const values = operands.map((operand) => compiler.value(operand));
+  const isTime = comparesTimes(predicate);
+  const diagnose: Diagnose = (view, truth) => {
+    const { key } = view.row;
+    const [first, ...rest] = operands.map((operand, i): Found => ({ key, operand, value: values[i](view) }));
+    // A value that has been found is equal to something, whatever else the list has.
+    if (
+      !isComparison(predicate) ||
+      isNull(first.value) ||
+      (truth === true && predicate.kind !== 'comparison')
+    )
+      return undefined;
+    const others = (predicate.kind === 'element' ? toElements(rest[0], isTime, view) : rest).filter(
+      ({ value }) => !isNull(value),
+    );
+    if (isTime) {
+      view.budget.charge(TIME_STEPS * (1 + others.length));
+      const found = [first, ...others].find(
+        ({ operand, value }) => isUndeclared(operand) && toInstant(value) === undefined,
+      );
+      return found && others.length > 0 ? notTimeError(found) : undefined;
+    }
+    const other = others.find(({ value }) => typeName(value) !== typeName(first.value));
+    if (other === undefined) return undefined;
+    if (isKey(first.operand, fields)) return notKeyError(other);
+    if (isKey(other.operand, fields)) return notKeyError(first);
+    if (!isChange || !isEquality(predicate)) return undefined;
+    return first.operand.kind === 'literal'
+      ? unequalError(other, first.value)
+      : unequalError(first, other.value);
+  };
+  return (view, truth) => {
+    try {
+      return diagnose(view, truth);
+    } catch (error) {
+      // An operand has a sum of other values than numbers, or a path through an array.
+      if (error instanceof MismatchError) return error;
+      throw error;
+    }
+  };
+}
+
+/** The values that a predicate tests. */
+function listInputs(predicate: Expression): readonly Expression[] {
+  if (predicate.kind === 'quantifier') return [predicate.array];
+  if (predicate.kind === 'in') {
+    // The test reads no operand then, and a check is compiled too late to add fields to the view.
+    if (predicate.items.length === 0) return [literal(predicate.at, null)];
+    // One constant of each type is enough.
+    const items = new Map(predicate.items.map((item) => [literalType(item) ?? item, item]));
+    return [predicate.operand, ...items.values()];
+  }
+  const isOperator = isComparison(predicate) || predicate.kind === 'isNull' || predicate.kind === 'like';
+  return isOperator ? listOperands(predicate) : [predicate];
+}
+
+const SAMPLES: Readonly<Record<TypeName, Value>> = {
+  missing: undefined,
+  null: null,
+  boolean: false,
+  number: 0,
+  string: '',
+  array: new JsonText('[]'),
+  object: new JsonText('{}'),
+};
+
+/** The elements of an array, or a sample of each of their types where nothing else matters. */
+function toElements(array: Found, isTime: boolean, { budget }: RowView): readonly Found[] {
+  if (!isArray(array.value)) return [];
+  budget.charge(array.value.text.length);
+  const values =
+    isTime && isUndeclared(array.operand)
+      ? listElements(array.value, budget)
+      : Array.from(elementTypes(array.value), (type) => SAMPLES[type]);
+  return values.map((value) => ({ ...array, value, isElement: true }));
+}
+
+function isComparison({ kind }: Expression): boolean {
+  return kind === 'comparison' || kind === 'in' || kind === 'element';
+}
+
+function isEquality(part: Expression): boolean {
+  return part.kind === 'comparison' ? part.operator === '=' || part.operator === '<>' : isComparison(part);
+}
+
+function comparesTimes(part: Expression): boolean {
+  if (part.kind === 'element') return findElementCollation(part) === 'time';
+  return isComparison(part) && listOperands(part).some((side) => findCollation(side) === 'time');
+}
+
+/** Whether the evaluation of a part can set `RowView.hasMismatch`. */
+function mayNote(part: Expression): boolean {
+  if (part.kind === 'call') return part.name === 'ARRAY_SUM';
+  return comparesTimes(part) && listOperands(part).some(isUndeclared);
+}
+
+/** Neither the schema nor a cast has made it a time, and the binder has not checked it. */
+function isUndeclared({ kind, type }: Expression): boolean {
+  return kind !== 'literal' && type === undefined;
+}
+
+function searchesTimes(part: Expression): boolean {
+  return part.kind === 'element' && isUndeclared(part.array) && comparesTimes(part);
+}
+
+/** The binder has checked the constants that a key is compared with. */
+function comparesKey(part: Expression, fields: FieldList): boolean {
+  const sides = isComparison(part) ? listOperands(part) : [];
+  const others = sides.filter((side) => !isKey(side, fields));
+  return others.length < sides.length && others.some(({ kind }) => kind !== 'literal');
+}
+
+function isKey(operand: Expression, { isJoined }: FieldList): boolean {
+  if (operand.kind === 'path') return isJoined && operand.path[1] === '_key';
+  return operand.kind === 'column' && operand.name === '_key';
+}
+
+/** Whether a condition can be true because two values are not equal. */
+function acceptsUnequal(condition: Expression, isNegated: boolean): boolean {
+  const operands = listOperands(condition);
+  if (condition.kind === 'and' || condition.kind === 'or' || condition.kind === 'not')
+    return operands.some((operand) => acceptsUnequal(operand, isNegated !== (condition.kind === 'not')));
+  const isUnequal = condition.kind === 'comparison' && condition.operator === '<>';
+  if (isEquality(condition) && isUnequal !== isNegated) return true;
+  return operands.some((operand) => findExpression(operand, isEquality) !== undefined);
+}

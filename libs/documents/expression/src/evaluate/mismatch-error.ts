@@ -1,0 +1,136 @@
+import { formatPath, type JsonPath } from '@holdfast/index';
+import { formatKey } from '@holdfast/io';
+import { FieldError } from '../value/field-error.ts';
+import { ALL_ELEMENTS, type Expression } from '../program/expression.ts';
+import { findExpression } from '../program/operands.ts';
+import { typeName, type Value } from '../value/value.ts';
+
+/** Longest name of a field, and longest key, in a message, in characters. A log keeps only the first 300 of it. */
+const NAME_CHARS_MAX = 100;
+
+/** What is wrong with the field of this name, and the repair. */
+type Explain = (name: string) => string;
+
+/**
+ * A stored value has a type with which the statement would answer another question than it asks (ADR 0141). The message has no value
+ * of the row, because a caller who may change a row need not have the right to read it.
+ */
+export class MismatchError extends FieldError {
+  /** Undefined if the value is not computed from a field. */
+  readonly path: JsonPath | undefined;
+  /** The message without the key. */
+  readonly reason: string;
+  readonly #explain: Explain;
+
+  /** @param key empty if the value belongs to no stored row */
+  constructor(key: Uint8Array, path: JsonPath | undefined, explain: Explain, name = formatName(path)) {
+    const reason = explain(name.slice(0, NAME_CHARS_MAX).toWellFormed());
+    const row = JSON.stringify(formatKey(key).slice(0, NAME_CHARS_MAX));
+    super(key.length === 0 ? reason : `in the row ${row}, ${reason}`);
+    this.path = path;
+    this.reason = reason;
+    this.#explain = explain;
+  }
+
+  /** The same mismatch, for a value that a join has copied from a field of a stored row. */
+  locate(key: Uint8Array, name: string): MismatchError {
+    return new MismatchError(key, undefined, this.#explain, name);
+  }
+}
+
+/** The value of an operand in the row with a key. */
+export interface Found {
+  readonly key: Uint8Array;
+  readonly operand: Expression;
+  readonly value: Value;
+  /** The value is an element of the operand. */
+  readonly isElement?: boolean;
+}
+
+export function notNumberError(found: Found): MismatchError {
+  return toError(found, (name) =>
+    found.isElement === true
+      ? 'cannot be summed: store numbers in it, or sum CAST(x AS NUMERIC) over its UNNEST'
+      : `cannot be summed: write CAST(${name} AS NUMERIC), or leave out such rows with TYPE(${name}) = 'number'`,
+  );
+}
+
+/** @param searchedKey the name of the key, if an index is searched for it, which a cast of the field would prevent */
+export function notKeyError(found: Found, searchedKey?: string): MismatchError {
+  const cast = CASTS[typeName(found.value)];
+  const other = cast === undefined ? '' : `, or compare it with CAST(${searchedKey} AS ${cast})`;
+  const more = searchedKey === undefined ? '' : ` with its keyspace first in FROM${other}`;
+  return toError(
+    found,
+    (name) => `never equals a _key, which is text: ${adviseCast(found, name, 'TEXT')}${more}`,
+  );
+}
+
+export function notTimeError(found: Found): MismatchError {
+  const what = typeof found.value === 'string' ? ' that is no time,' : ',';
+  return toError(
+    found,
+    (name) =>
+      found.isElement === true
+        ? `is compared with a time: write ANY x IN ${name} SATISFIES x::timestamptz = …`
+        : `is compared with a time: ${name}::timestamptz IS NULL finds such rows, and a comparison of ${name}::timestamptz skips them`,
+    what,
+  );
+}
+
+/** @param other the value that it is compared with */
+export function unequalError(found: Found, other: Value): MismatchError {
+  const type = typeName(other);
+  const cast = CASTS[type];
+  return toError(found, (name) => {
+    const advice = cast === undefined ? `test TYPE(${name}) = '${type}' too` : adviseCast(found, name, cast);
+    return `the row would be changed only because that is not equal to ${describeType(other)}: ${advice}`;
+  });
+}
+
+/** @param steps how many steps of the path lead to an array */
+export function throughArrayError(key: Uint8Array, path: JsonPath, steps: number): MismatchError {
+  return new MismatchError(key, path, () => describeArrayPath(path, steps));
+}
+
+export function describeArrayPath(path: JsonPath, steps: number): string {
+  const array = steps === 0 ? ['_value'] : path.slice(0, steps);
+  const elements = formatPath([...array, ALL_ELEMENTS, ...path.slice(steps)]);
+  return `${formatPath(path)} is missing in rows in which ${formatPath(array)} is an array; to search its elements, write 'x' IN ${elements}`;
+}
+
+const CASTS: Readonly<Record<string, string | undefined>> = {
+  string: 'TEXT',
+  number: 'NUMERIC',
+  boolean: 'BOOLEAN',
+};
+
+function adviseCast({ isElement }: Found, name: string, type: string): string {
+  return isElement === true
+    ? `write ANY x IN ${name} SATISFIES CAST(x AS ${type}) = …`
+    : `write CAST(${name} AS ${type})`;
+}
+
+function toError({ key, operand, value, isElement }: Found, rest: Explain, more = ','): MismatchError {
+  const field = findExpression(operand, (part) => part.kind === 'path' || nameVariable(part) !== undefined);
+  const path = field?.kind === 'path' ? field.path : undefined;
+  const explain: Explain = (name) =>
+    `${isElement === true ? 'an element of ' : ''}${name} is ${describeType(value)}${more} and ${rest(name)}`;
+  return new MismatchError(key, path, explain, field && nameVariable(field));
+}
+
+/** The name of an element of UNNEST or of a quantifier, or that of a path in it. */
+function nameVariable(part: Expression): string | undefined {
+  if (part.kind !== 'member') return part.kind === 'variable' ? part.name : undefined;
+  const { operand, steps } = part;
+  return operand.kind === 'variable' ? formatPath([operand.name, ...steps]) : undefined;
+}
+
+function formatName(path: JsonPath | undefined): string {
+  return path === undefined ? 'the value' : formatPath(path) || '_value';
+}
+
+export function describeType(value: Value): string {
+  const type = typeName(value);
+  return `${type === 'array' || type === 'object' ? 'an' : 'a'} ${type}`;
+}

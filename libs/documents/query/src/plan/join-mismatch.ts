@@ -1,0 +1,80 @@
+/** A join finds its rows by lookups and evaluates no comparison, so it has checks of its own for values of the wrong type (ADR 0141). */
+import {
+  type Expression,
+  isNull,
+  JsonText,
+  literal,
+  type MismatchError,
+  notKeyError,
+  notTimeError,
+  toInstant,
+  type Value,
+  withoutTimeCast,
+} from '@holdfast/expression';
+import { EMPTY_BYTES } from '@holdfast/io';
+
+/** A side of an equality whose type is unknown, although the other side is a key or a time. */
+export interface CheckedSide {
+  readonly operand: Expression;
+  readonly expected: 'key' | 'time';
+  /** For an inner side: the key that it is compared with, as the statement writes it. */
+  readonly searchedKey?: string | undefined;
+}
+
+/** Undefined if the side needs no check. */
+export function toCheckedSide(operand: Expression, other: Expression): CheckedSide | undefined {
+  if (operand.type !== undefined || operand.kind === 'column') return undefined;
+  if (other.type === 'time') return { operand, expected: 'time' };
+  return other.kind === 'column' && other.name === '_key' ? { operand, expected: 'key' } : undefined;
+}
+
+/** @param value that of the side in a joined row */
+export function findMismatch(
+  { operand, expected, searchedKey }: CheckedSide,
+  value: Value,
+): MismatchError | undefined {
+  if (isNull(value) || (expected === 'key' ? typeof value === 'string' : toInstant(value) !== undefined))
+    return undefined;
+  const found = { key: EMPTY_BYTES, operand, value };
+  return expected === 'key' ? notKeyError(found, searchedKey) : notTimeError(found);
+}
+
+/** The least value of each type other than a string. The common order has no least number. */
+const LEAST_VALUES: readonly Value[] = [false, 0, new JsonText('[]'), new JsonText('{}')];
+
+/** The condition of the rows with a mismatch, in a form that an index on the side can search for. */
+export function toMismatchCondition({ operand, expected }: CheckedSide): Expression {
+  const { at } = operand;
+  const isNullTest = (tested: Expression): Expression => ({
+    kind: 'isNull',
+    at,
+    operand: tested,
+    missing: false,
+  });
+  if (expected === 'time') {
+    const time: Expression = {
+      kind: 'call',
+      at,
+      name: 'TIMESTAMPTZ',
+      operands: [withoutTimeCast(operand)],
+      type: 'time',
+    };
+    return {
+      kind: 'and',
+      at,
+      operands: [isNullTest(time), { kind: 'not', at, operand: isNullTest(operand) }],
+    };
+  }
+  const compare = (operator: '<' | '>=', value: Value): Expression => ({
+    kind: 'comparison',
+    at,
+    operator,
+    left: operand,
+    right: literal(at, value),
+  });
+  return {
+    kind: 'or',
+    at,
+    operands: [compare('<', 0), ...LEAST_VALUES.map((value) => compare('>=', value))],
+  };
+}

@@ -1,0 +1,277 @@
+import type { StatementError } from '@holdfast/client';
+import type { DirectClient } from '@holdfast/client/direct';
+import { SimulatedCluster } from '@holdfast/sim';
+import { beforeAll, describe, expect, it } from 'vitest';
+
+const cluster = new SimulatedCluster({ nodes: 1 });
+let db: DirectClient;
+const within = <T>(work: Promise<T>): Promise<T> => cluster.settle(work);
+const query = (text: string, parameters: readonly unknown[] = []) => within(db.query(text, parameters));
+let keyspaces = 0;
+
+beforeAll(() => {
+  db = cluster.startAll().connect(0);
+});
+
+/** A keyspace of three ranges without a schema. Further rows make the planner choose its indexes. */
+async function create(rows: Readonly<Record<string, unknown>>, index?: string): Promise<string> {
+  const name = `k${keyspaces++}`;
+  await within(db.keyspaces.create(name));
+  for (const key of ['b', 'c']) await within(db.cluster.split(name, key));
+  const padding = index === undefined ? [] : Array.from({ length: 300 }, (_, i) => ['abc'[i % 3] + i, {}]);
+  await within(db.keyspace(name).setMany([...Object.entries(rows), ...padding]));
+  if (index !== undefined) await query(`CREATE INDEX i ON ${name} (${index})`);
+  return name;
+}
+
+async function expectInvalid(work: Promise<unknown>, ...parts: readonly string[]): Promise<void> {
+  const error = await work.then(
+    (result) => expect.unreachable(JSON.stringify(result)),
+    (thrown: StatementError) => thrown,
+  );
+  expect(error).toMatchObject({ code: 'HF_QUERY_INVALID' });
+  const text = `${error.message} ${JSON.stringify(error.changes?.failures[0].key)}`;
+  for (const part of parts) expect(text).toContain(part);
+  expect(error.message).not.toContain('secret');
+}
+
+async function expectIndex(text: string): Promise<void> {
+  expect(JSON.stringify(await within(db.query(`EXPLAIN ${text}`).plan()))).toContain('index');
+}
+
+describe('a sum', () => {
+  let t: string;
+  beforeAll(async () => {
+    t = await create({
+      a: { n: 10, list: [1] },
+      b: { n: '20.00', list: [2, 'secret'] },
+      c: { n: 30 },
+      d: { n: null },
+    });
+  });
+
+  it.each(['SUM(n)', 'AVG(n)', 'SUM(DISTINCT n)', 'SUM(n * 2)', 'SUM(COALESCE(-ROUND(n), 0))'])(
+    'fails for text: %s',
+    (sum) => expectInvalid(query(`SELECT ${sum} FROM ${t}`), 'row "b"', 'CAST(n AS NUMERIC)'),
+  );
+
+  it.each([
+    ['SUM(CAST(n AS NUMERIC)) AS x FROM $', 60],
+    ["SUM(n) AS x FROM $ WHERE TYPE(n) = 'number'", 40],
+    ["SUM(CASE WHEN TYPE(n) = 'number' THEN n END) AS x FROM $", 40],
+    ["COUNT(*) AS x FROM $ WHERE ARRAY_SUM(list) > 0 AND TYPE(n) = 'number'", 1],
+  ])('skips nulls and what the statement excludes: %s', async (text, x) => {
+    expect(await query(`SELECT ${text.replace('$', t)}`)).toEqual([{ x }]);
+  });
+
+  it.each([
+    'SELECT ARRAY_SUM(list) FROM $',
+    "SELECT ARRAY_SUM(list) FROM $ WHERE _key = 'b'",
+    'SELECT _key FROM $ WHERE ARRAY_SUM(list) > 1',
+    'UPDATE $ SET total = COALESCE(ARRAY_SUM(list), 0) WHERE TRUE',
+    "UPDATE $ SET total = 1 WHERE _key = 'b' RETURNING ARRAY_SUM(list)",
+  ])('fails for an element: %s', (text) =>
+    expectInvalid(query(text.replace('$', t)), '"b"', 'an element of list is a string'),
+  );
+
+  it('names the row of a join, of a subquery and of UNNEST', async () => {
+    await expectInvalid(
+      query(`SELECT SUM(y.n) FROM ${t} x JOIN ${t} y ON y._key = x._key`),
+      'row "b"',
+      'CAST(y.n AS NUMERIC)',
+    );
+    await expectInvalid(query(`SELECT (SELECT SUM(n) FROM ${t}) AS x`), 'row "b"');
+    await expectInvalid(query(`SELECT SUM(e) FROM ${t}, UNNEST(list) AS e`), 'row "b"', 'CAST(e AS NUMERIC)');
+    await expectInvalid(query(`SELECT SUM(e.n) FROM ${t}, UNNEST([_value]) AS e`), 'CAST(e.n AS NUMERIC)');
+  });
+});
+
+describe('a comparison with a key', () => {
+  let customers: string;
+  let orders: string;
+  beforeAll(async () => {
+    customers = await create({ 1: { name: 'Ada' }, 2: { name: 'Bob' } });
+    orders = await create({ a: { customer_id: '1' }, b: { customer_id: 2 } }, 'customer_id');
+  });
+  const fill = (text: string): string => text.replace('customers', customers).replace('orders', orders);
+
+  it.each([
+    'orders o JOIN customers c ON c._key = o.customer_id',
+    'orders o LEFT JOIN customers c ON o.customer_id = c._key',
+    'customers c JOIN orders o ON c._key = o.customer_id',
+    'customers c LEFT JOIN orders o ON c._key = o.customer_id',
+    'orders o JOIN customers c ON c._key = CAST(o.customer_id AS TEXT) WHERE c._key <> o.customer_id',
+  ])('fails for a number: %s', (from) =>
+    expectInvalid(query(fill(`SELECT c.name FROM ${from}`)), 'row "b"', 'CAST(o.customer_id AS TEXT)'),
+  );
+
+  it.each([
+    ['orders o JOIN customers c ON c._key = CAST(o.customer_id AS TEXT)', ['Ada', 'Bob']],
+    ['customers c JOIN orders o ON o.customer_id = CAST(c._key AS NUMERIC)', ['Bob']],
+    ["orders o JOIN customers c ON c._key = o.customer_id WHERE TYPE(o.customer_id) = 'string'", ['Ada']],
+    ["customers c JOIN orders o ON c._key = o.customer_id WHERE TYPE(o.customer_id) = 'string'", ['Ada']],
+  ])('takes a cast or a guard: %s', async (from, names) => {
+    expect(await query(fill(`SELECT c.name FROM ${from}`))).toEqual(names.map((name) => ({ name })));
+  });
+
+  it('fails without an index too', async () => {
+    const plain = await create({ b: { customer_id: 2 } });
+    const on = 'ON c._key = o.customer_id';
+    await expectInvalid(query(`SELECT c.name FROM ${plain} o JOIN ${customers} c ${on}`), 'row "b"');
+    await expectInvalid(
+      query(`SELECT c.name FROM ${customers} c JOIN ${plain} o ${on}`),
+      'needs a ready index',
+    );
+  });
+
+  it('fails within one row', () =>
+    expectInvalid(
+      query(`SELECT * FROM ${orders} WHERE _key = customer_id`),
+      'row "b"',
+      'CAST(customer_id AS TEXT)',
+    ));
+});
+
+describe.each([undefined, 'due::timestamptz', 'TIME_MS(due)'])(
+  'a comparison with a time, with the index %s',
+  (index) => {
+    let t: string;
+    beforeAll(async () => {
+      t = await create(
+        { a: { due: '2020-01-01', n: 1 }, b: { due: 'secret', n: 2 }, c: { due: null } },
+        index,
+      );
+    });
+
+    it.each([
+      'due < NOW()',
+      "due = TIMESTAMPTZ '2020-01-01'",
+      "due IN (TIMESTAMPTZ '2020-01-01', TIMESTAMPTZ '2020-01-02')",
+      "due < NOW() AND NOT due < TIMESTAMPTZ '2010-01-01'",
+      "due < TIMESTAMPTZ '2010-01-01' OR due > NOW()",
+    ])('fails for another value: %s', async (where) => {
+      if (index === 'due::timestamptz') await expectIndex(`SELECT _key FROM ${t} WHERE ${where}`);
+      for (const verb of ['SELECT _key', 'SELECT COUNT(*)', 'DELETE'])
+        await expectInvalid(query(`${verb} FROM ${t} WHERE ${where}`), '"b"', 'due::timestamptz IS NULL');
+    });
+
+    it('fails outside of a filter', () =>
+      expectInvalid(query(`SELECT due < NOW() AS late FROM ${t}`), 'row "b"'));
+
+    it.each([
+      ['due::timestamptz IS NULL AND due IS NOT NULL', ['b']],
+      ['due::timestamptz < NOW()', ['a']],
+      ['due < NOW() AND due::timestamptz IS NOT NULL', ['a']],
+      ['due < NOW() AND n = 1', ['a']],
+      ['due < NOW() AND absent = 1', []],
+      ['due < NOW() OR n = 2', ['a', 'b']],
+    ])('does not fail where that value does not matter: %s', async (where, keys) => {
+      expect(await query(`SELECT _key FROM ${t} WHERE ${where}`)).toEqual(keys.map((_key) => ({ _key })));
+    });
+  },
+);
+
+it('fails for a value that is no time on either side of a join', async () => {
+  const t = await create({ a: { due: '2020-01-01' }, b: { due: 'secret' } }, 'due::timestamptz');
+  for (const on of ["x._key = 'a' AND y.due = x.due::timestamptz", 'y.due::timestamptz = x.due'])
+    await expectInvalid(
+      query(`SELECT y.n FROM ${t} x JOIN ${t} y ON ${on}`),
+      'row "b"',
+      '.due::timestamptz IS NULL',
+    );
+});
+
+describe('a change', () => {
+  const ROWS = { a: { n: 1 }, b: { n: 'secret', tags: [1], items: [{ sku: 'x' }] }, c: { n: 2 } };
+  let t: string;
+  beforeAll(async () => {
+    t = await create(ROWS);
+  });
+  const read = () => within(db.keyspace(t).getMany(['a', 'b', 'c']));
+
+  it.each([
+    ['n <> 1', 'CAST(n AS NUMERIC)'],
+    ['1 <> n', 'CAST(n AS NUMERIC)'],
+    ['n NOT IN (1, 5)', 'CAST(n AS NUMERIC)'],
+    ['NOT (n = 1)', 'CAST(n AS NUMERIC)'],
+    ['NOT COALESCE(n = 1, FALSE)', 'CAST(n AS NUMERIC)'],
+    ['CASE WHEN n = 1 THEN FALSE ELSE TRUE END', 'CAST(n AS NUMERIC)'],
+    ["'1' NOT IN tags", 'an element of tags is a number'],
+    ["'1' <> ALL(tags)", 'is a number'],
+    ['items.sku IS NULL', 'items[*].sku'],
+    ["COALESCE(items.sku, '') = ''", 'items[*].sku'],
+  ])('fails, and changes nothing, with %s', async (where, advice) => {
+    const before = await read();
+    const statements = [
+      `DELETE FROM ${t} WHERE ${where}`,
+      `UPDATE ${t} SET m = 1 WHERE _key = 'b' AND ${where}`,
+      `INSERT INTO ${t} (_key, m) VALUES ('b', 1) ON CONFLICT DO UPDATE SET m = 1 WHERE ${where}`,
+    ];
+    for (const text of statements) {
+      await expectInvalid(query(text), '"b"', advice);
+      await expectInvalid(within(db.transaction((tx) => tx.query(text))), '"b"', advice);
+    }
+    const rows = db.keyspace(t);
+    await expectInvalid(within(rows.delete('b', { where })), '"b"', advice);
+    await expectInvalid(within(rows.set('b', {}, { where })), '"b"', advice);
+    expect(await read()).toEqual(before);
+  });
+
+  it.each([
+    ['n', 'n <> 1'],
+    ['n', 'n NOT IN (1, 2)'],
+    ['n, items.sku', "items.sku IS NULL AND n >= ''"],
+  ])('fails with an index on %s too: %s', async (index, where) => {
+    const text = `DELETE FROM ${await create(ROWS, index)} WHERE ${where}`;
+    await expectIndex(text);
+    await expectInvalid(query(text), '"b"');
+  });
+
+  it('reads no field for an empty list', () =>
+    expectInvalid(query(`DELETE FROM ${t} WHERE n <> 1 AND tags NOT IN $1`, [[]]), 'CAST(n AS NUMERIC)'));
+
+  it.each(['SET m = COALESCE(items.sku, 0)', 'REMOVE items.sku'])('fails for %s', (clause) =>
+    expectInvalid(query(`UPDATE ${t} ${clause} WHERE _key = 'b'`), '"b"', 'items is an array'),
+  );
+
+  it.each([
+    ['n = 1', ['a']],
+    ["items.sku = 'x' OR n = 1", ['a']],
+    ["TYPE(n) = 'number' AND n <> 1", ['c']],
+    ["n <> 1 AND TYPE(n) = 'number'", ['c']],
+    ["n <> 1 OR TYPE(n) = 'string'", ['b', 'c']],
+    ["CAST(n AS TEXT) <> '1'", ['b', 'c']],
+    ["items.sku IS NULL AND TYPE(items) <> 'array'", ['a', 'c']],
+  ])('changes the rows of %s', async (where, keys) => {
+    const deleted = await query(`DELETE FROM ${await create(ROWS)} WHERE ${where} RETURNING _key`);
+    expect(deleted).toEqual(keys.map((_key) => ({ _key })));
+  });
+
+  it('leaves the filter of a SELECT as it is', async () => {
+    expect(await query(`SELECT _key FROM ${t} WHERE n <> 1`)).toEqual([{ _key: 'b' }, { _key: 'c' }]);
+  });
+
+  it('is repeated with its result, although its own rows would fail it now', async () => {
+    const text = `UPDATE ${await create({ a: { n: 2 }, c: { n: 3 } })} SET n = 'done' WHERE n <> 1`;
+    for (const _ of [1, 2])
+      expect(await within(db.query(text, [], { idempotencyKey: 'once' }).changes())).toMatchObject({
+        changed: 2,
+      });
+  });
+
+  it('notices at the commit that a value has got another type', async () => {
+    const name = await create({ a: { n: 2 } });
+    const work = db.transaction(async (tx) => {
+      await tx.query(`DELETE FROM ${name} WHERE _key = 'a' AND n <> 1`);
+      await db.keyspace(name).set('a', { n: '1' });
+    });
+    await expectInvalid(within(work), 'CAST(n AS NUMERIC)');
+  });
+
+  it('stops at that row if it needs several batches', async () => {
+    const rows = Array.from({ length: 700 }, (_, i) => [`a${1000 + i}`, { n: i === 650 ? '1' : 2 }]);
+    const name = await create(Object.fromEntries(rows));
+    await expectInvalid(query(`DELETE FROM ${name} WHERE n <> 1`), 'a1650');
+    expect(await query(`SELECT COUNT(*) AS n FROM ${name}`)).toEqual([{ n: 200 }]);
+  });
+});

@@ -1359,6 +1359,29 @@ async def test_cancels_defers_and_purges_messages(db: AsyncClient) -> None:
     assert await queue.purge() == 1
 
 
+async def test_the_error_of_a_commit_names_its_statement_and_row(db: AsyncClient, keys: Keys) -> None:
+    await db.execute(f"CREATE UNIQUE INDEX by_n ON {keys.name} (n)")
+    await keys.set("taken", {"n": 1})
+    insert = f"INSERT INTO {keys.name} (_key, n) VALUES ('z', 2), ('é', 1)"
+    reason = f"the row 'é' of {keys.name!r}: index by_n"
+
+    async def run_statement(tx: AsyncTransaction) -> None:
+        tx.set(keys, "a", {"n": 0})
+        await tx.execute(insert)
+
+    async def run_write(tx: AsyncTransaction) -> None:
+        tx.set(keys, "é", {"n": 1})
+
+    for run, detail in (run_statement, f"the statement {insert[:30]}"), (run_write, "the row"):
+        with fails("HF_NOT_UNIQUE") as caught:
+            await db.transaction(run)
+        assert caught.value.detail.replace('"', "").startswith(detail)
+        assert str(caught.value).count(reason) == 1
+    with pytest.raises(StatementError, match=reason) as failed:
+        await db.execute(insert)
+    assert [(row.keyspace, row.key) for row in failed.value.changes.failures] == [(keys.name, "é")]
+
+
 async def test_runs_statements_inside_a_transaction(db: AsyncClient, keys: Keys) -> None:
     await db.execute(f"INSERT INTO {keys.name} (_key, n) VALUES ('a', 1), ('b', 2), ('c', 3)")
     await db.execute(f"CREATE INDEX by_n ON {keys.name} (n)")

@@ -223,7 +223,7 @@ it('a token for a prefix changes its own rows in batches, and learns which row f
     { n: 1, c: 2222 },
   ]);
   const repeated = "UPDATE p SET u = REPLACE(_key, 'k7500', 'k2') WHERE TRUE";
-  expect((await run('2.sql', repeated)).out).toContain('2.sql:1: the row k7500: index u');
+  expect((await run('2.sql', repeated)).out).toContain('2.sql:1: the row "k7500" of "p": index u');
   // The response had begun with the progress of the first batch.
   expect(
     await cluster.call(cluster.gatewayUrl, 'GET', '/v1/audit?action=request.fail&keyspace=p_records'),

@@ -15,6 +15,7 @@ import { type Format, FORMATS } from '@holdfast/import';
 import { asError, assert } from '@holdfast/io';
 import { applyDefinition, isKeyspaceStatement, parseKeyspaceStatement } from '@holdfast/migrate';
 import { type Command, Option } from 'commander';
+import { describeRow } from '@holdfast/query';
 import {
   locateAt,
   locateError,
@@ -323,9 +324,9 @@ class StatementPrinter {
     if (this.#options.format === undefined) this.#output.line(summary);
     else this.#output.note(summary);
     if (failed > 0) this.#output.note(`${formatCount(failed)} not changed`);
-    for (const { key, code, detail, conflict } of failures) {
-      const owner = conflict?.key === undefined ? '' : `; the row ${conflict.key} has the value`;
-      this.#output.note(`${key}: ${code}: ${detail}${owner}`);
+    for (const { key, keyspace, code, detail, conflict } of failures) {
+      const owner = conflict?.key === undefined ? '' : `; ${describeRow(conflict.key)} has the value`;
+      this.#output.note(`${describeRow(key, keyspace)}: ${code}: ${detail}${owner}`);
     }
     if (failed > 0 && through !== undefined)
       this.#output.note(`the statement has stopped after the key ${through}`);

@@ -133,3 +133,7 @@ describe('a prompt', () => {
     expect(resolveHistoryFile({ XDG_STATE_HOME: '/s' })).toBe('/s/holdfast/query-history');
   });
 });
+
+it('counts no column for a byte order mark', async () => {
+  expect(await read('\uFEFFa;', ({ statements }) => String(statements[0].column))).toEqual(['1']);
+});

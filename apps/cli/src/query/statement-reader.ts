@@ -101,7 +101,8 @@ export class StatementReader implements Disposable {
     let rest = Buffer.alloc(0);
     const take = (bytes: Buffer): void => {
       if (!isUtf8(bytes)) throw new UsageError('the input is not valid UTF-8');
-      this.#take(bytes.toString());
+      // A byte order mark has no column.
+      this.#take(this.#line === 1 ? bytes.toString().replace(/^\uFEFF/, '') : bytes.toString());
     };
     for await (const chunk of input) {
       rest = Buffer.concat([rest, Buffer.from(chunk)]);

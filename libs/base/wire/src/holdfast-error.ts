@@ -127,6 +127,12 @@ export function hasCode(error: unknown, ...codes: readonly ErrorCode[]): error i
   return error instanceof HoldfastError && codes.includes(error.code);
 }
 
+/** A copy of an error with other words, such as the place at which it has occurred. It keeps its class and its other members. */
+export function withDetail(cause: HoldfastError, detail: string): HoldfastError {
+  const copy = Object.assign(new HoldfastError(cause.code, { detail, cause }), cause, { detail });
+  return Object.setPrototypeOf(copy, Object.getPrototypeOf(cause) as object) as HoldfastError;
+}
+
 /** The same words for a keyspace that does not exist and for one that is hidden from the caller. @param name empty: unknown */
 export function describeMissingKeyspace(name = ''): string | undefined {
   return name === ''

@@ -83,6 +83,7 @@ export type { Acceptor, Initiator } from './channel-owner.ts';
 export type { LivenessLimits } from './liveness.ts';
 export {
   describeMissingKeyspace,
+  withDetail,
   keyspaceNotFound,
   HoldfastError,
   type UniqueValueConflict,
@@ -307,6 +308,6 @@ export { V8_TYPE } from './v8-type.ts';
 export { afterChange } from './after-change.ts';
 export { INDEX_FAILURES, indexFailureCode } from './index-failure.ts';
 export { describeViolation, type SchemaViolation, shortenViolation } from './schema-violation.ts';
-export { describeFailedStep, readFailedStep } from './failed-step.ts';
+export { atStep, describeFailedStep, describeRow, nameFailedRow, readFailedStep } from './failed-step.ts';
 export * from './limits.ts';
 export { RESTORING_DETAIL } from './errors.ts';

@@ -92,3 +92,4 @@ export { deriveRowKeys } from './plan/row-keys.ts';
 export type { SelectPlan } from './plan/select-plan.ts';
 export type { KeyStatistics } from './plan/statistics.ts';
 export { checkLookup, IndexNotReadyError } from './plan/table-plan.ts';
+export { describeRow } from '@holdfast/wire';

@@ -11,7 +11,7 @@ import {
   type TransactionState,
 } from '@holdfast/query';
 import { CostError } from '@holdfast/expression';
-import { type ErrorCode, HoldfastError } from '@holdfast/wire';
+import { describeRow, type ErrorCode, HoldfastError } from '@holdfast/wire';
 import { type Batch, BatchFinder } from './batch-finder.ts';
 import { BatchSize } from './batch-size.ts';
 import type { Checkpoint, Effects } from './checkpoint.ts';
@@ -224,7 +224,7 @@ function explainExcess(
   const subject =
     first === undefined
       ? `the statement cannot run in batches, because ${obstacle}`
-      : `the row ${formatKey(first)} of "${divisibleBy}" is too much for a batch, which cannot divide a row`;
+      : `${describeRow(formatKey(first), divisibleBy)} is too much for a batch, which cannot divide a row`;
   return new HoldfastError(code, { detail: `${subject}: ${reason}`, outcome, cause });
 }
 
@@ -235,7 +235,7 @@ async function evaluate<T>(run: BatchRun<T>, state: TransactionState): Promise<T
   const { changes, transaction } = page as { changes: ChangedRows; transaction: TransactionEffects };
   const failure = changes.failures.at(0);
   if (failure !== undefined) {
-    const detail = `the row ${failure.key}: ${failure.detail}`;
+    const detail = `${describeRow(failure.key, failure.keyspace)}: ${failure.detail}`;
     throw new HoldfastError(new StatementError(changes).code, {
       detail,
       outcome: 'not_applied',

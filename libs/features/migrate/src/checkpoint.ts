@@ -5,9 +5,9 @@ import type {
   RequestedStep,
   TransactionOperation,
 } from '@holdfast/client';
-import { decodeUtf8, formatKey, type KeyspaceId, utf8 } from '@holdfast/io';
+import { decodeUtf8, type KeyspaceId, utf8 } from '@holdfast/io';
 import type { StatementPage } from '@holdfast/query';
-import { Condition, Consistency, HoldfastError, OpKind, readFailedStep } from '@holdfast/wire';
+import { Condition, Consistency, HoldfastError, nameFailedRow, OpKind } from '@holdfast/wire';
 
 const JSON_TYPE = utf8('application/json');
 
@@ -82,7 +82,7 @@ export class Checkpoint<T> {
         if (!(error instanceof HoldfastError)) throw error;
         // A check of an interval cannot be evaluated once its range has been split.
         if (error.code === 'HF_PRECONDITION_FAILED' && error.outcome === 'not_applied') return undefined;
-        throw nameRow(error, writes);
+        throw nameFailedRow(error, [undefined, ...writes]);
       });
     if (result?.succeeded !== true) return false;
     this.#revision = result.revision;
@@ -118,13 +118,4 @@ export function isUnchangedSince(revision: number): Pick<RequestedCheck, 'condit
 /** The step of a transaction that stores a row, without its place. */
 export function putJson(row: unknown, ttlMs: number | 'never'): Omit<RequestedStep, 'keyspace' | 'key'> {
   return { kind: OpKind.put, value: utf8(JSON.stringify(row)), contentType: JSON_TYPE, ttlMs };
-}
-
-/** Replaces the position of a step with its row. The first step writes the checkpoint. */
-function nameRow(cause: HoldfastError, writes: Effects['writes']): HoldfastError {
-  const step = readFailedStep(cause);
-  if (step === undefined || step.position < 1 || step.position > writes.length) return cause;
-  const { code, outcome, retryable, conflict } = cause;
-  const detail = `the row ${formatKey(writes[step.position - 1].key)}: ${step.reason}`;
-  return new HoldfastError(code, { detail, outcome, retryable, conflict, cause });
 }

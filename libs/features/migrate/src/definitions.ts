@@ -1,5 +1,5 @@
 import type { Client, Fence } from '@holdfast/client';
-import { hasCode, HoldfastError } from '@holdfast/wire';
+import { hasCode, HoldfastError, withDetail } from '@holdfast/wire';
 import type { MigrationClient } from './migration-client.ts';
 import type { Step } from './migration-step.ts';
 
@@ -23,12 +23,22 @@ export interface DefinitionRun {
  * Applies a statement on a keyspace, an index or a schema, and waits until it is complete. These cannot be in a transaction with the
  * record of the migration, so each can be repeated instead.
  *
- * @throws HoldfastError
+ * @throws HoldfastError that names the keyspace
  */
 export async function applyDefinition(
-  { text, action }: Pick<Step, 'text' | 'action'>,
+  step: Pick<Step, 'text' | 'action'>,
   run: DefinitionRun,
 ): Promise<void> {
+  try {
+    await apply(step, run);
+  } catch (error) {
+    const name = JSON.stringify(step.action.keyspace);
+    if (!(error instanceof HoldfastError) || error.detail?.includes(name) === true) throw error;
+    throw withDetail(error, `the keyspace ${name}: ${error.detail ?? error.info.title}`);
+  }
+}
+
+async function apply({ text, action }: Pick<Step, 'text' | 'action'>, run: DefinitionRun): Promise<void> {
   const { client, fenced, isRepeated, pause } = run;
   const runStatement = async (): Promise<{ readonly state: string }> =>
     JSON.parse((await client.statements.page({ text, parameters: [], ...fenced })).rows[0]) as {

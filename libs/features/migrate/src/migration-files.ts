@@ -129,7 +129,7 @@ function* parseFile(
   return { steps, isOnRequest, bases };
 }
 
-function parseStep(file: string, { kind: _, ...statement }: Part, read: (path: string) => string): Step {
+function parseStep(file: string, statement: Part, read: (path: string) => string): Step {
   const { text } = statement;
   try {
     const action = parseAction(text, read);

@@ -1,6 +1,6 @@
 /** The text of one migration: its statements, and the comments that have a meaning. */
 import { QUERY_CHARS_MAX } from '@holdfast/query';
-import { type Excerpt, locateError, ScriptSplitter } from '@holdfast/query/script';
+import { type Excerpt, locateAt, locateError, ScriptSplitter } from '@holdfast/query/script';
 import { badRequest, type HoldfastError } from '@holdfast/wire';
 
 /** A statement without its semicolon, or a directive with its whole comment. */
@@ -62,12 +62,10 @@ export function* splitMigration(file: string, source: string): Generator<Part | 
   }
 }
 
-/** An error of a statement, with its file and its line, and with its column if it has a position. */
+/** An error with its file, line and column, which are those of its statement if it has no position. The column 1 is left out. */
 export function describeInFile(file: string, statement: Excerpt, message: string): string {
-  const located = locateError(message, statement);
-  return located === undefined
-    ? `${file}:${statement.line}: ${message}`
-    : `${file}:${located.line}:${located.column}: ${located.reason}`;
+  const { line, column, reason } = locateError(message, statement) ?? locateAt(statement, message);
+  return `${file}:${line}${column === 1 ? '' : `:${column}`}: ${reason}`;
 }
 
 function classify(comment: string, refuse: (reason: string) => Error): Part['kind'] | undefined {

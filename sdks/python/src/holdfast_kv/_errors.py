@@ -32,6 +32,7 @@ class RowFailure:
     code: str
     detail: str
     conflict: UniqueConflict | None
+    keyspace: str | None = None
 
 
 class HoldfastError(Exception):
@@ -137,9 +138,19 @@ def parse_conflict(members: dict[str, Any]) -> UniqueConflict | None:
 
 def parse_failures(changes: dict[str, Any]) -> list[RowFailure]:
     return [
-        RowFailure(row.get("key"), row.get("code", "HF_INTERNAL"), row.get("detail", ""), parse_conflict(row))
+        RowFailure(
+            row.get("key"),
+            row.get("code", "HF_INTERNAL"),
+            row.get("detail", ""),
+            parse_conflict(row),
+            row.get("keyspace"),
+        )
         for row in changes.get("failures", [])
     ]
+
+
+def describe_row(key: str, keyspace: str | None) -> str:
+    return f"the row {key!r}" if keyspace is None else f"the row {key!r} of {keyspace!r}"
 
 
 def _choose_class(problem: dict[str, Any]) -> type[HoldfastError]:

@@ -4,12 +4,25 @@ import re
 from collections.abc import Iterable, Sequence
 from typing import Any
 
-from ._protocol import parse_key
+from ._errors import HoldfastError, describe_row
+from ._protocol import encode_key, parse_key
 
 Step = dict[str, Any]
 # The steps of each key, by keyspace and key.
 Writes = dict[str, dict[bytes, tuple[Step, ...]]]
 
+# Only a written row causes these. A commit with one step does not name it.
+_ROW_ERRORS = (
+    "HF_KEY_TOO_LARGE",
+    "HF_KEYSPACE_FULL",
+    "HF_NOT_UNIQUE",
+    "HF_SCHEMA_VIOLATION",
+    "HF_VALUE_NOT_INDEXABLE",
+    "HF_VALUE_TOO_LARGE",
+)
+_FAILED_STEP = re.compile(r"step (\d+): (.*)", re.DOTALL)
+# An error quotes so many characters of a statement.
+_QUOTED_CHARS_MAX = 80
 _EXPIRY = ("ttl_ms", "keep_ttl", "lease")
 # Ends where the name of a keyspace can begin. White space and comments must be those of the server. A match
 # in a string or a comment only sends more than is needed, and the lookahead keeps it from hiding another.
@@ -23,13 +36,16 @@ class PendingWrites:
 
     def __init__(self) -> None:
         self._keyspaces: Writes = {}
+        # The text of the statement that has written a key last.
+        self._statements: dict[tuple[str, bytes], str | None] = {}
         self.is_empty = True
         self.has_relative_steps = False
 
-    def add(self, step: Step, *, includes_earlier: bool = False) -> None:
-        """With `includes_earlier`, the step takes the place of all steps of its key."""
+    def add(self, step: Step, *, statement: str | None = None) -> None:
+        """The step of a `statement` takes the place of all steps of its key."""
         keys, key = self._keyspaces.setdefault(step["keyspace"], {}), parse_key(step)
-        steps = () if includes_earlier else keys.get(key, ())
+        self._statements[step["keyspace"], key] = statement
+        steps = keys.get(key, ()) if statement is None else ()
         if not is_relative(step) and find_replaced(steps) is not None:
             steps = steps[:-1]
         keys[key] = (*steps, step)
@@ -57,6 +73,24 @@ class PendingWrites:
 
     def list_all(self) -> list[Step]:
         return list_steps(self._keyspaces)
+
+    def name_failed_row(self, error: HoldfastError) -> None:
+        """Replaces the position of a step in the error of the commit with its statement and its row."""
+        steps, failed = self.list_all(), _FAILED_STEP.fullmatch(error.detail)
+        position = int(failed[1]) if failed else 0
+        if position >= len(steps) or not (failed or (len(steps) == 1 and error.code in _ROW_ERRORS)):
+            return
+        keyspace, key = steps[position]["keyspace"], parse_key(steps[position])
+        try:
+            place = describe_row(key.decode(), keyspace)
+        except UnicodeDecodeError:
+            place = describe_row(f"base64url:{encode_key(key)}", keyspace)
+        if (statement := self._statements[keyspace, key]) is not None:
+            text = " ".join(statement.split())
+            quoted = text if len(text) <= _QUOTED_CHARS_MAX else f"{text[:_QUOTED_CHARS_MAX]}…"
+            place = f"the statement {quoted!r}: {place}"
+        error.detail = f"{place}: {failed[2] if failed else error.detail}"
+        error.args = (error.code, error.detail)
 
 
 def is_relative(step: Step) -> bool:

@@ -12,6 +12,7 @@ from ._errors import (
     RowFailure,
     SchemaViolationError,
     UniqueViolationError,
+    describe_row,
     parse_failures,
     stored_value_error,
 )
@@ -259,6 +260,8 @@ def statement_error(changes: Changes, cause: HoldfastError | None) -> StatementE
     counts = f"{changes.changed} rows changed{extent}, {changes.failed} failed"
     if has_further:
         counts += ", and further rows may have been changed"
+    if isinstance(reason, RowFailure) and reason.key is not None:
+        counts += f": {describe_row(reason.key, reason.keyspace)}"
     error = _STATEMENT_CLASSES.get(reason.code, StatementError)(
         reason.code, f"{counts}: {reason.detail}", outcome=outcome, conflict=reason.conflict
     )

@@ -74,9 +74,9 @@ function StatementPanel({ result, isBusy, onMore, onExport }: ResultPanelProps) 
           <Icon name="warning" label="Warning" /> {warning}
         </p>
       ))}
-      {changes?.failures.map(({ key, code, detail }) => (
+      {changes?.failures.map(({ key, keyspace, code, detail }) => (
         <p key={key}>
-          <code>{key}</code>: {detail} ({code})
+          <code>{key}</code> of <code>{keyspace}</code>: {detail} ({code})
         </p>
       ))}
       {rows.length > 0 && <Rows texts={rows} />}

@@ -69,6 +69,7 @@ const RESULT_MEMBERS: Readonly<Record<string, Json>> = {
           type: 'object',
           properties: {
             key: { type: 'string' },
+            keyspace: { type: 'string' },
             code: { type: 'string' },
             detail: { type: 'string' },
             conflict: {

@@ -318,6 +318,7 @@ export type QueryResult = {
         readonly through?: string | undefined;
         readonly failures: ReadonlyArray<{
             readonly key?: string | undefined;
+            readonly keyspace?: string | undefined;
             readonly code?: string | undefined;
             readonly detail?: string | undefined;
             /** For `HF_NOT_UNIQUE`: the index, and the row that has the value if the caller can read it. */
@@ -368,6 +369,7 @@ export type ListedResult = {
         readonly through?: string | undefined;
         readonly failures: ReadonlyArray<{
             readonly key?: string | undefined;
+            readonly keyspace?: string | undefined;
             readonly code?: string | undefined;
             readonly detail?: string | undefined;
             /** For `HF_NOT_UNIQUE`: the index, and the row that has the value if the caller can read it. */

@@ -35,6 +35,17 @@ export interface StatementRead extends Pick<TransactionEffects, 'checks' | 'scop
     | undefined;
 }
 
+/** The steps that a statement has returned. */
+interface StatementWrites {
+  readonly text: string;
+  /** How errors name the statement, if not by its text. */
+  readonly name: string | undefined;
+  readonly steps: readonly RequestedStep[];
+}
+
+/** An error quotes so many characters of a statement. */
+const QUOTED_CHARS_MAX = 80;
+
 /** Identifies a key among the reads and the writes of an attempt. */
 export function readName(keyspace: Read['keyspace'], key: Uint8Array): string {
   return `${keyspace}\0${keyText(key)}`;
@@ -60,6 +71,7 @@ export class Attempt {
   /** All reads see the state at this revision. */
   revision: Promise<Revision> | undefined;
   readonly statementReads: StatementRead[] = [];
+  readonly statementWrites: StatementWrites[] = [];
   readonly reads = new Map<string, Read>();
   readonly intervals: ReadInterval[] = [];
   readonly coordinated = new CoordinatedParts();
@@ -112,6 +124,15 @@ export class Attempt {
     if (this.#hasDefaultDeadline && leftMs >= this.transport.deadlineMs) return undefined;
     if (leftMs > 0) return Math.max(1, leftMs);
     throw new HoldfastError('HF_DEADLINE_EXCEEDED', { detail: 'the transaction has not ended in time' });
+  }
+
+  /** Names the statement that has returned a step, if any. */
+  describeAuthor(step: RequestedStep): string | undefined {
+    const author = this.statementWrites.find(({ steps }) => steps.includes(step));
+    if (author === undefined) return undefined;
+    const text = author.text.trim().replaceAll(/\s+/g, ' ');
+    const quoted = text.length > QUOTED_CHARS_MAX ? `${text.slice(0, QUOTED_CHARS_MAX)}…` : text;
+    return author.name ?? `the statement ${JSON.stringify(quoted)}`;
   }
 
   /** @throws HoldfastError `HF_BAD_REQUEST` when the function has ended */

@@ -23,6 +23,7 @@ import {
   badRequest,
   Condition,
   HoldfastError,
+  nameFailedRow,
   OpKind,
   RESERVATION_MS,
   SEEN_ROWS_MAX,
@@ -419,7 +420,9 @@ async function commit(
     };
   };
   return execute(transport, operation, toConflict, signal).catch((cause: unknown) => {
-    if (!isReadOnly || !(cause instanceof HoldfastError) || cause.outcome === 'not_applied') throw cause;
+    if (!(cause instanceof HoldfastError)) throw cause;
+    if (!isReadOnly) throw nameFailedRow(cause, success, (step) => attempt.describeAuthor(step));
+    if (cause.outcome === 'not_applied') throw cause;
     // Checks have no effect, whatever has become of them.
     throw new HoldfastError(cause.code, { detail: cause.detail, outcome: 'not_applied', cause });
   });

@@ -71,7 +71,8 @@ export async function* buildWrites(
     if (pacing.isOver) await pacing.wait().then(checkDeadline);
     pacing.charge(ROW_STEPS);
     try {
-      if (!permitWrite(key)) throw new HoldfastError('HF_FORBIDDEN');
+      if (!permitWrite(key))
+        throw new HoldfastError('HF_FORBIDDEN', { detail: 'this token may not write this key' });
       const write = await build();
       if (write === undefined) continue;
       if (write.document.length > VALUE_BYTES_MAX) throw new HoldfastError('HF_VALUE_TOO_LARGE');

@@ -55,13 +55,6 @@ export function blame(writes: readonly RowWrite[], cause: HoldfastError): readon
   const rejectedKey = writes.length === 1 ? writes[0].key : conflict?.rejectedKey;
   const rejected = rejectedKey && writes.find(({ key }) => equalBytes(key, rejectedKey));
   if (rejected !== undefined) return [{ key: rejected.key, error: cause }];
-  if (code === 'HF_KEY_TOO_LARGE' || code === 'HF_VALUE_TOO_LARGE') {
-    // All rows have the same limits, so the longest one exceeds them.
-    const part = code === 'HF_KEY_TOO_LARGE' ? 'key' : 'document';
-    const { key } = writes.reduce((most, write) => (write[part].length > most[part].length ? write : most));
-    const detail = `this row has the longest ${part} of a transaction that has failed: ${reason}`;
-    return [{ key, error: new HoldfastError(code, { detail }) }];
-  }
   const detail = `the transaction of all ${writes.length} rows has failed: ${reason}`;
   const error = new HoldfastError(code, { detail, conflict });
   return writes.map(({ key }) => ({ key, error }));

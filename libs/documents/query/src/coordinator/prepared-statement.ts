@@ -1,6 +1,6 @@
 import type { Pacing } from '@holdfast/expression';
 import { EMPTY_BYTES } from '@holdfast/io';
-import { Consistency, KEY_BYTES_MAX, userKeyspace } from '@holdfast/wire';
+import { Consistency, KEY_BYTES_MAX } from '@holdfast/wire';
 import { bindStatement, type BoundStatement } from '../bind/bind-statement.ts';
 import {
   type Bindings,
@@ -24,6 +24,7 @@ import type { ParsedQuery, QueryBlock } from '../language/ast.ts';
 import { parseQuery } from '../language/parse-query.ts';
 import { QueryError } from '../language/query-error.ts';
 import { QUERY_CHARS_MAX, TEXT_STEPS } from '../language/token-stream.ts';
+import { permitRows } from './keyspace-errors.ts';
 import type { CachedStatement, FilledPlan, PlanCache } from './plan-cache.ts';
 import { remainingMs, type RequestScope } from './keyspace-reader.ts';
 import type { GrantedRows, StatementRequest } from './statement.ts';
@@ -57,10 +58,11 @@ export function toBindings({
 
 /** The rights are checked here, so that no error of the binder reveals a schema to others. @throws HoldfastError, QueryError, QueryRequestError */
 export async function parseRequest(
-  { text, parameters: texts, permit, tenant = 0 }: StatementRequest,
+  request: StatementRequest,
   pacing: Pacing,
   cache: PlanCache | undefined,
 ): Promise<ParsedRequest> {
+  const { text, parameters: texts, tenant = 0 } = request;
   if (text.length > QUERY_CHARS_MAX || texts.length > PARAMETERS_MAX)
     throw new QueryError(
       text,
@@ -85,10 +87,7 @@ export async function parseRequest(
   const { kind } = parsed.statement;
   const granted = parsed.keyspaces.map((keyspace, i): [string, GrantedRows] => [
     keyspace,
-    permit?.(keyspace, i > 0 || kind === 'join' ? 'select' : kind) ?? {
-      keyspace: userKeyspace(keyspace),
-      keys: undefined,
-    },
+    permitRows(request, keyspace, i > 0 || kind === 'join' ? 'select' : kind),
   ]);
   return { parsed, parameters, granted: new Map(granted), cached: known ?? cache?.add(tenant, parsed) };
 }

@@ -13,6 +13,7 @@ import { BatchAdmission } from './batch-admission.ts';
 import { CompoundRun } from './compound-run.ts';
 import { type GlobalIndexes, GlobalLookup } from './global-lookup.ts';
 import { planKeyRead, readKeys } from './key-read.ts';
+import { nameFailures, nameKeyspace } from './keyspace-errors.ts';
 import {
   createPause,
   explainPlan,
@@ -101,18 +102,19 @@ export class QueryCoordinator implements StatementRunner {
     try {
       const parsed = await parseRequest(request, planning, this.#plans === 'best' ? this.#cache : undefined);
       const run = (): Promise<StatementPage> => this.#page(request, parsed, cursor, endsAtMs, planning);
-      return await run().catch((error: unknown) => {
+      const page = await run().catch((error: unknown) => {
         const isMissing = hasCode(error, 'HF_KEYSPACE_NOT_FOUND') && error.outcome === 'not_applied';
         if (!isMissing || cursor !== undefined || this.#schemas === undefined) throw error;
         // A name can have passed to another keyspace since its schema was cached.
         for (const { keyspace } of parsed.granted.values()) this.#schemas.forget(keyspace);
         return run();
       });
+      return nameFailures(page, parsed.parsed.keyspaces[0]);
     } catch (error) {
       if (error instanceof PartialWritesError) return NEEDS_ALL_WRITES;
       // Work that ends at a limit has not been charged.
       if (error instanceof CostError) this.#planningPacer.charge(STEPS_MAX);
-      throw toApiError(error, cursor !== undefined);
+      throw toApiError(error, request);
     }
   }
 
@@ -222,19 +224,13 @@ function checkFitsTransaction({ consistency = Consistency.strong, idempotencyKey
 }
 
 /** Converts errors of the query library to those of the API. */
-function toApiError(error: unknown, hasCursor: boolean): unknown {
+function toApiError(error: unknown, request: StatementRequest): unknown {
   if (error instanceof QueryError || error instanceof MismatchError)
     return new HoldfastError('HF_QUERY_INVALID', { detail: error.message });
   if (error instanceof QueryRequestError)
     return new HoldfastError('HF_BAD_REQUEST', { detail: error.message });
   if (error instanceof CostError) return new HoldfastError('HF_QUERY_TOO_LARGE', { detail: error.message });
-  if (!hasCode(error, 'HF_KEYSPACE_NOT_FOUND')) return error;
-  return new HoldfastError(error.code, {
-    detail: hasCursor
-      ? 'the keyspace has been replaced, as by a restore, or deleted since the statement began'
-      : 'the keyspace that the statement names does not exist',
-    cause: error,
-  });
+  return error instanceof HoldfastError ? nameKeyspace(error, request) : error;
 }
 
 /** One page of a SELECT from one keyspace. */

@@ -143,6 +143,8 @@ export function choosePageRows({
 
 export interface FailedRow {
   readonly key: string;
+  /** The keyspace of the row. Absent in a response of 0.1.0. */
+  readonly keyspace?: string;
   readonly code: string;
   readonly detail: string;
   /** For `HF_NOT_UNIQUE`: the index, and the row that has the value if the caller can read it and its key is UTF-8. */

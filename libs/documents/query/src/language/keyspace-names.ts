@@ -12,21 +12,27 @@ const WORDS_BEFORE = ['FROM', 'JOIN', 'INTO', 'UPDATE'];
  */
 export const listKeyspaceNames: (text: string) => readonly string[] | undefined = cacheByText((text) => {
   try {
-    return findNames(new TokenStream(text));
+    return [...findNames(new TokenStream(text)).keys()];
   } catch (error) {
     if (error instanceof QueryError) return undefined;
     throw error;
   }
 });
 
-function findNames(tokens: TokenStream): readonly string[] {
-  const names = new Set<string>();
+/** Where a valid statement first names one of its keyspaces. */
+export function locateKeyspace(text: string, name: string): number | undefined {
+  return findNames(new TokenStream(text)).get(name);
+}
+
+/** The position of each name. */
+function findNames(tokens: TokenStream): ReadonlyMap<string, number> {
+  const names = new Map<string, number>();
   for (let hasFrom = false; tokens.peek().kind !== 'end'; tokens.take()) {
     hasFrom ||= tokens.isWord('FROM');
-    const { kind, text } = tokens.peek(1);
+    const { kind, text, at } = tokens.peek(1);
     // A comma is also a join.
     const isPlace = WORDS_BEFORE.some((word) => tokens.isWord(word)) || (hasFrom && tokens.isSymbol(','));
-    if (isPlace && (kind === 'word' || kind === 'name')) names.add(text);
+    if (isPlace && (kind === 'word' || kind === 'name') && !names.has(text)) names.set(text, at);
   }
-  return [...names];
+  return names;
 }

@@ -61,6 +61,7 @@ describe('a transaction', () => {
     ['BEGIN; SELECT 1; ROLLBACK;\nSELECT 2; COMMIT', 'line 2, column 1: a transaction begins'],
     ["BEGIN; SELECT '; COMMIT;", 'line 1, column 15: a string has no closing quote'],
     ["BEGIN;\nSELECT 'a', 'it's';\nSELECT 'b';\nCOMMIT;", 'line 2, column 13: a string has no closing quote'],
+    ["BEGIN;\nSELECT 'O'Brien';\nSELECT 'a@b';\nCOMMIT;", 'line 2, column 8: a string has no closing quote'],
     ["BEGIN;\nSELECT 'a;\nSELECT '-';\nCOMMIT;", 'line 2, column 8: a string has no closing quote'],
     ['BEGIN;\nSELECT "a FROM b;\nSELECT "c";\nCOMMIT;', 'line 2, column 8: a name has no closing quote'],
   ])('refuses %j at %s', (text, message) => {
@@ -88,4 +89,11 @@ it('translates the position of an error to the script', () => {
     undefined,
     undefined,
   ]);
+});
+
+it('takes no position from a key that an error quotes', () => {
+  const statements = splitScript('a;\nb');
+  const reason = 'the row "\\" statements.0: line 9, column 9: x" of "k": no';
+  expect(locateListError(`statements.1: ${reason}`, statements).message).toBe(`line 2, column 1: ${reason}`);
+  expect(locateListError(reason, statements)).toBeUndefined();
 });

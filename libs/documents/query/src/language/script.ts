@@ -165,7 +165,7 @@ export function locateAt({ at, line, column }: Omit<Excerpt, 'text'>, reason: st
 
 /** Translates the position in the error of a statement to its script; undefined if the message has none. */
 export function locateError(message: string, statement: Excerpt): LocatedError | undefined {
-  const found = POSITION.exec(message);
+  const found = findUnquoted(POSITION, message);
   if (found === null) return undefined;
   const [line, column] = [Number(found[1]), Number(found[2])];
   const lines = statement.text.split('\n', line);
@@ -181,10 +181,15 @@ export function locateError(message: string, statement: Excerpt): LocatedError |
 
 /** As {@link locateError}, for the error of a list, which names a statement by its index; undefined if it names none. */
 export function locateListError(message: string, statements: readonly Excerpt[]): LocatedError | undefined {
-  const found = /\bstatements\.(\d+): /.exec(message);
+  const found = findUnquoted(/\bstatements\.(\d+): /, message);
   const statement = found === null ? undefined : statements.at(Number(found[1]));
   if (found === null || statement === undefined) return undefined;
   const [head, rest] = [message.slice(0, found.index), message.slice(found.index + found[0].length)];
   const located = locateError(rest, statement) ?? locateAt(statement, rest);
   return { ...located, reason: head + located.reason, message: head + located.message };
+}
+
+/** A key or a name that a message quotes can look like a position. */
+function findUnquoted(pattern: RegExp, message: string): RegExpExecArray | null {
+  return pattern.exec(message.replaceAll(/"(?:[^"\\]|\\.)*"/g, ({ length }) => '"'.repeat(length)));
 }

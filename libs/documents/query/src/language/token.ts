@@ -67,15 +67,15 @@ export function readLexeme(text: string, from: number): Lexeme {
 /** @param before the tokens before the invalid text */
 function refuse(text: string, at: number, before: readonly Token[]): QueryError {
   if (text.startsWith('/*', at)) return new QueryError(text, at, 'a comment has no end');
-  const character = String.fromCodePoint(text.codePointAt(at) ?? 0);
-  const hint = HINTS.find(([characters]) => characters.includes(character))?.[1];
-  // After a stray quote, the others pair up wrongly, and only the last one is left over. Such a pair touches a word, or spans lines.
+  // After a stray quote, the others pair up wrongly. Such a pair touches a word, or it spans lines and a quote is left over.
   const isMispaired = (token: Token): boolean =>
-    text[token.at] === character &&
     (token.kind === 'string' || token.kind === 'name') &&
-    (token.text.includes('\n') || /[\p{L}\p{N}_]/u.test(text[readLexeme(text, token.at).end]));
-  const stray = text.startsWith('""', at) ? undefined : before.find(isMispaired);
-  return new QueryError(text, stray?.at ?? at, hint ?? `${JSON.stringify(character)} is unexpected`);
+    (/[\p{L}\p{N}_]/u.test(text[readLexeme(text, token.at).end]) ||
+      (token.text.includes('\n') && text[token.at] === text[at]));
+  const blamed = (text.startsWith('""', at) ? undefined : before.find(isMispaired)?.at) ?? at;
+  const character = String.fromCodePoint(text.codePointAt(blamed) ?? 0);
+  const hint = HINTS.find(([characters]) => characters.includes(character))?.[1];
+  return new QueryError(text, blamed, hint ?? `${JSON.stringify(character)} is unexpected`);
 }
 
 function describeToken(kind: TokenKind, written: string): string {

@@ -262,7 +262,7 @@ it('names the code of a failed statement once', async () => {
   const world = new World();
   await world.run(async () => {
     await expect(world.migrate({ '1.sql': 'CREATE KEYSPACE t; DROP INDEX i ON t' })).rejects.toThrow(
-      /^HF_INDEX_NOT_FOUND: 1.sql:1: No such index/,
+      /^HF_INDEX_NOT_FOUND: 1.sql:1:20: the index "i" of "t": No such index/,
     );
   });
 });
@@ -396,10 +396,10 @@ it('stops at a row that fails, and continues with a repaired row or an accepted 
       ['k2400', {}],
     ]);
     await expect(world.migrate(INCREMENT)).rejects.toThrow(
-      /1_add.sql:1: the row k1400: .* changed 250 rows so far/,
+      /1_add.sql:1: the row "k1400" of "t": .* changed 250 rows so far/,
     );
     await t.set('k1400', { n: 0 });
-    await expect(world.migrate(INCREMENT)).rejects.toThrow('the row k2400');
+    await expect(world.migrate(INCREMENT)).rejects.toThrow('the row "k2400"');
     const edited = { '1_add.sql': 'UPDATE t SET n = COALESCE(n, 0) + 1 WHERE TRUE' };
     await expect(world.migrate(edited)).rejects.toThrow('--accept-edit');
     await world.migrate(edited, { acceptEdit: true });
@@ -418,7 +418,7 @@ it('gives a checkpoint only to a statement that was edited in place', FULL_SCALE
   await world.run(async () => {
     await world.fill();
     await world.client.keyspace('t').set('k1400', {});
-    await expect(world.migrate({ '1.sql': failing + next })).rejects.toThrow('the row k1400');
+    await expect(world.migrate({ '1.sql': failing + next })).rejects.toThrow('the row "k1400"');
     for (const text of [
       repair + failing + next,
       repair + edited + next,
@@ -539,7 +539,7 @@ it(
       await world.run(async () => {
         await world.fill();
         await client.keyspace('t').set('k1400', {});
-        await expect(world.migrate(INCREMENT)).rejects.toThrow('the row k1400');
+        await expect(world.migrate(INCREMENT)).rejects.toThrow('the row "k1400"');
         await client.keyspaces.delete('t');
         await world.fill();
         await expect(world.migrate(INCREMENT)).rejects.toThrow(
@@ -575,7 +575,7 @@ it('names only the row that violates a schema or a unique index', async () => {
         failures: [{ key, detail: expect.not.stringContaining('step') as string }],
       });
       await expect(world.migrate({ '0.sql': rules, '1.sql': text })).rejects.toThrow(
-        new RegExp(`1.sql:1: the row ${key}: (the value|index u)`),
+        new RegExp(`1.sql:1: the row "${key}" of "t": (the value|index u)`),
       );
     }
   });
@@ -594,7 +594,7 @@ it('says why a statement that is too large cannot be divided', FULL_SCALE_ONLY, 
         'cannot run in batches, because it has OFFSET',
       ],
       ['DISTINCT CAST(i AS TEXT), i FROM t WHERE i > 5', 'cannot run in batches, because it has DISTINCT'],
-      ['e, 1 FROM t, UNNEST(tags) AS e', 'the row k1003 of "t" is too much for a batch'],
+      ['e, 1 FROM t, UNNEST(tags) AS e', 'the row "k1003" of "t" is too much for a batch'],
     ]) {
       const message = await world.migrate(copy(rest)).catch(String);
       expect(message).toContain(reason);
@@ -672,7 +672,7 @@ it.each([
     await t.setMany(['a1', 'a2', 'a3', 'z1', 'z2', 'z3'].map((key) => [key, { n: 0, at }]));
     await t.set('k2000', { i: 0 });
     await client.schemas.set('t', AT_IS_TIME);
-    await expect(world.migrate({ '1.sql': text })).rejects.toThrow('the row k2000');
+    await expect(world.migrate({ '1.sql': text })).rejects.toThrow('the row "k2000"');
     await t.set('k2000', { n: 0, i: 0 });
     await client.schemas.delete('t');
     await world.migrate({ '1.sql': text + edit }, { acceptEdit: true });

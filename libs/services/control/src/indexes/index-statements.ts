@@ -9,8 +9,16 @@ import {
   type StatementRequest,
   type StatementRunner,
 } from '@holdfast/query';
+import { locateError } from '@holdfast/query/script';
 import { type CallOptions, capture, type Transport } from '@holdfast/transport';
-import { afterChange, hasCode, HoldfastError, indexFailureCode } from '@holdfast/wire';
+import {
+  afterChange,
+  describeMissingKeyspace,
+  hasCode,
+  HoldfastError,
+  indexFailureCode,
+  withDetail,
+} from '@holdfast/wire';
 import type { IndexAdmin } from './index-admin.ts';
 import { TRIES_MAX } from './index-conflict.ts';
 import { BUILDING, type IndexInfo } from './index-info.ts';
@@ -55,6 +63,13 @@ export class IndexStatements implements StatementRunner {
         detail: 'of all statements, only CREATE INDEX and DROP INDEX take a fence',
       });
     if (statement === undefined) return this.#others.page(request);
+    const { text } = request;
+    return this.#run(request, statement).catch((error: unknown) => {
+      throw error instanceof HoldfastError ? nameIndex(error, text, statement) : error;
+    });
+  }
+
+  async #run(request: StatementRequest, statement: IndexStatement): Promise<StatementPage> {
     const {
       parameters,
       cursor,
@@ -149,7 +164,7 @@ export class IndexStatements implements StatementRunner {
       const failure = `the build of the index has failed (${reason})`;
       await afterChange(failure, () => this.#drop(keyspace, { name, isConditional: true }, options));
     }
-    const detail = `${isNew ? 'the index was not created' : 'the index exists, and has failed; drop or rebuild it'}: ${reason}`;
+    const detail = `${isNew ? 'it was not created' : 'it exists, and has failed; drop or rebuild it'}: ${reason}`;
     throw new HoldfastError(indexFailureCode(reason), { detail });
   }
 
@@ -175,6 +190,20 @@ export class IndexStatements implements StatementRunner {
     if (info.state !== 'dropping') return info;
     throw new HoldfastError('HF_INDEX_NOT_FOUND', { detail: 'another request has dropped the index' });
   }
+}
+
+/** Names the index and its keyspace. A position in its condition becomes one in the statement. */
+function nameIndex(error: HoldfastError, text: string, statement: IndexStatement): HoldfastError {
+  const { name, keyspace } = statement;
+  const { code, detail = error.info.title } = error;
+  if (code === 'HF_KEYSPACE_NOT_FOUND') return withDetail(error, describeMissingKeyspace(keyspace) ?? detail);
+  const where = statement.kind === 'create' ? statement.where : undefined;
+  const inWhere =
+    where === undefined
+      ? undefined
+      : locateError(detail, { text: where, at: text.lastIndexOf(where), line: 1, column: 1 });
+  const reason = `the index ${JSON.stringify(name)} of ${JSON.stringify(keyspace)}: ${inWhere?.reason ?? detail}`;
+  return withDetail(error, new QueryError(text, inWhere?.at, reason).message);
 }
 
 function parse(text: string): IndexStatement | undefined {

@@ -8,6 +8,7 @@ import {
   type StepKind,
   type TransactionStep,
   allSteps,
+  atStep,
   writesValue,
 } from '@holdfast/wire';
 import { withoutDeleteStatements } from '@holdfast/expression';
@@ -48,10 +49,11 @@ export function findExcess(
   let storing: ReadonlySet<TransactionStep> | undefined;
   for (const step of steps) {
     const excess = excessOfStep(step, keyspaces.getLimits);
-    if (excess !== undefined) return excess;
+    if (excess !== undefined) return atStep(excess, steps.indexOf(step), steps.length);
     const ofQuota = findQuotaExcess(step, keyspaces);
-    if (ofQuota !== undefined && (storing ??= new Set(withoutDeleteStatements(steps))).has(step))
-      return ofQuota;
+    if (ofQuota === undefined || !(storing ??= new Set(withoutDeleteStatements(steps))).has(step)) continue;
+    // The caller of a queue has not listed its steps.
+    return step.needsQuota === true ? ofQuota : atStep(ofQuota, steps.indexOf(step), steps.length);
   }
   return undefined;
 }

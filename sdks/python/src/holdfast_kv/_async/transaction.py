@@ -632,7 +632,7 @@ class AsyncTransaction:
                 page = await self._send_with(body, writes, interval or {}, keeps_digits)
                 check_numbers(page["rows"])
             for write in page["transaction"]["writes"]:
-                self._writes.add(write, includes_earlier=True)
+                self._writes.add(write, statement=body["query"])
             return page, writes
 
     @asynccontextmanager
@@ -719,7 +719,12 @@ class AsyncTransaction:
             self._atomic._add("checks", step(None, keyspace, key, revision=revision))
         for reads in self._statement_reads:
             self._atomic._add("checks", {"reads": reads})
-        return await self._atomic._commit({}, self._lane, **({"retry_of": retry_of} if retry_of else {}))
+        members = {"retry_of": retry_of} if retry_of else {}
+        try:
+            return await self._atomic._commit({}, self._lane, **members)
+        except HoldfastError as error:
+            self._writes.name_failed_row(error)
+            raise
 
 
 def _cut_document(content: bytes) -> bytes:

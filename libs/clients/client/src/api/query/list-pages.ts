@@ -8,7 +8,7 @@ import {
   type StatementRunner,
   type TransactionState,
 } from '@holdfast/query';
-import { HoldfastError } from '@holdfast/wire';
+import { HoldfastError, withDetail } from '@holdfast/wire';
 import { PendingWrites } from '../pending-writes.ts';
 import { writes as isWriting } from './query.ts';
 
@@ -55,7 +55,7 @@ export async function readListPages(
       pages.length + (revision === 0 ? 1 : CONCURRENT_STATEMENTS_MAX),
     );
     for (const result of await Promise.allSettled(takeIndependent(next).map(read))) {
-      if (result.status === 'rejected') throw result.reason;
+      if (result.status === 'rejected') throw nameStatement(result.reason, pages.length);
       const { value: page } = result;
       pages.push(page);
       if (page.transaction?.needsAllWrites === true) return pages;
@@ -68,6 +68,12 @@ export async function readListPages(
     }
   }
   return pages;
+}
+
+/** Adds the position of a statement to its error, unless another attempt may succeed. */
+export function nameStatement(error: unknown, position: number): unknown {
+  if (!(error instanceof HoldfastError) || error.retryable) return error;
+  return withDetail(error, `statements.${position}: ${error.detail ?? error.info.title}`);
 }
 
 /** The first statements, up to one that names a keyspace which an earlier one changes. */

@@ -18,7 +18,7 @@ import { hasCode, HoldfastError } from '@holdfast/wire';
 import { isVerdict } from '../../base/error-classification.ts';
 import type { Attempt } from '../attempt.ts';
 import { InteractiveTransactions } from '../interaction.ts';
-import { CONCURRENT_STATEMENTS_MAX, readListPages } from './list-pages.ts';
+import { CONCURRENT_STATEMENTS_MAX, nameStatement, readListPages } from './list-pages.ts';
 import type { TransactionStatements } from './transaction-statements.ts';
 
 /** The rows of all results of a list, in bytes. Those of a list that writes must fit into its record, as JSON strings. */
@@ -165,9 +165,9 @@ async function runStatements(
 
   while (results.length < request.statements.length) {
     const next = request.statements.slice(results.length, results.length + CONCURRENT_STATEMENTS_MAX);
-    const started = next.map(({ text, parameters, expect }) => {
+    const started = next.map(({ text, parameters, expect }, i) => {
       const statement = { text, parameters };
-      const pages = runner.createRunner(statement);
+      const pages = runner.createRunner(statement, `statements.${results.length + i}`);
       return { statement, expect, pages, first: pages.page(statement) };
     });
     await Promise.allSettled(started.map(({ first }) => first));
@@ -187,12 +187,4 @@ async function runStatements(
     }
   }
   return { results };
-}
-
-/** Adds the position to an error that is about the text or the result of one statement. */
-function nameStatement(error: unknown, position: number): unknown {
-  if (!(error instanceof HoldfastError)) return error;
-  if (!['HF_QUERY_INVALID', 'HF_QUERY_TOO_LARGE', 'HF_BAD_REQUEST'].includes(error.code)) return error;
-  const detail = `statements.${position}: ${error.detail ?? error.info.title}`;
-  return new HoldfastError(error.code, { detail, cause: error });
 }

@@ -1,6 +1,6 @@
 import { utf8 } from '@holdfast/io';
 import type { ChangedRows } from '@holdfast/query';
-import { HoldfastError, type Outcome } from '@holdfast/wire';
+import { describeRow, HoldfastError, type Outcome } from '@holdfast/wire';
 import { parseErrorCode } from '../../base/error-code.ts';
 
 /**
@@ -20,7 +20,9 @@ export class StatementError extends HoldfastError {
     const extent = through === undefined ? '' : ` up to the key ${JSON.stringify(through)}`;
     const counts = `${changed} rows were changed${extent}, and ${failed} failed`;
     const further = cause?.outcome === 'unknown' ? 'further rows may have been changed: ' : '';
-    const reason = cause ? further + cause.message : first && `${first.code}: ${first.detail}`;
+    const reason = cause
+      ? further + cause.message
+      : first && `${describeRow(first.key, first.keyspace)}: ${first.code}: ${first.detail}`;
     super(cause?.code ?? parseErrorCode(first?.code), {
       detail: reason === undefined ? counts : `${counts}; ${reason}`,
       outcome: changed > 0 || cause?.outcome === 'unknown' ? 'unknown' : 'not_applied',

@@ -10,7 +10,7 @@ import {
   type RowBounds,
 } from '@holdfast/query';
 import type { CallOptions, Named, NewMessage } from '@holdfast/transport';
-import { HoldfastError } from '@holdfast/wire';
+import { describeRow, HoldfastError } from '@holdfast/wire';
 import { idempotencyKeyBytes } from '../idempotency-key.ts';
 import { encodeParameter, parseRow, toStatement } from './query.ts';
 import type { Statement } from './sql-template.ts';
@@ -71,7 +71,7 @@ export class ExpectationError extends HoldfastError {
     const reason =
       row === undefined
         ? `its number of rows is ${count}, which was not expected`
-        : `the row ${JSON.stringify(row.key)} has failed with ${row.code}: ${row.detail}`;
+        : `${describeRow(row.key, row.keyspace)} has failed with ${row.code}: ${row.detail}`;
     super('HF_PRECONDITION_FAILED', { detail: `statements.${statement}: ${reason}`, retryable: false });
     this.statement = statement;
     this.count = count;

@@ -40,6 +40,8 @@ type ListWrites = () => readonly RequestedStep[];
 /** The first execution of a statement, at its place among the calls of the transaction. */
 interface Call {
   readonly request: StatementRequest;
+  /** How the error of one of its rows names it at the commit. Default: by the beginning of its text. */
+  readonly name?: string | undefined;
   /** The state of the pending writes that it sees. */
   position: number;
   /** Undefined while nobody has asked for the rows of a `SELECT`. */
@@ -80,8 +82,8 @@ export class TransactionStatements {
   }
 
   /** The runner for one query object. Its first execution takes its place among the calls of the transaction now. */
-  createRunner(first: StatementRequest): StatementRunner {
-    const call: Call = { request: first, position: 0, result: undefined };
+  createRunner(first: StatementRequest, name?: string): StatementRunner {
+    const call: Call = { request: first, name, position: 0, result: undefined };
     return isWriting(first.text) ? this.#startWriting(call) : this.#prepareReading(call);
   }
 
@@ -164,7 +166,10 @@ export class TransactionStatements {
           ready === undefined || ready.transaction?.needsAllWrites === true
             ? await this.#readWith(call.request, writes, call.position)
             : this.#accept(call.request, ready, () => listSeen(call.request, writes, call.position));
-        for (const step of page.transaction?.writes ?? []) writes.add(step, true);
+        const steps = page.transaction?.writes ?? [];
+        for (const step of steps) writes.add(step, true);
+        if (steps.length > 0)
+          this.#attempt.statementWrites.push({ name: call.name, text: call.request.text, steps });
         call.result.resolve(page);
       } catch (error) {
         call.result.reject(error);

@@ -10,6 +10,7 @@ import {
 import type { Operation, RequestedStep, TransactionRequest, RangePart } from '@holdfast/transport';
 import {
   allSteps,
+  atStep,
   Condition,
   Consistency,
   describeExcess,
@@ -335,7 +336,7 @@ function findExcess(
     value = EMPTY_BYTES,
     patchFlags,
   }: Pick<Operation | RequestedStep, 'kind' | 'key' | 'value' | 'patchFlags'>,
-): RoutingMiss | undefined {
+): Excess | undefined {
   if (!mayCreateKey(kind) && kind !== OpKind.changeSet) return undefined;
   if (keyBytesMax > 0 && key.length > keyBytesMax)
     return { code: 'HF_KEY_TOO_LARGE', detail: describeExcess('key', key, keyBytesMax) };
@@ -354,10 +355,11 @@ function excessOfSteps(
   { transaction }: PendingOp,
 ): RoutingMiss | undefined {
   if (transaction === undefined) return undefined;
-  for (const step of allSteps(transaction)) {
+  const steps = allSteps(transaction);
+  for (const step of steps) {
     const entry = step.keyspace === undefined ? own : map.keyspace(step.keyspace);
     const excess = entry === undefined ? undefined : findExcess(entry, step);
-    if (excess !== undefined) return excess;
+    if (excess !== undefined) return atStep(excess, steps.indexOf(step), steps.length);
   }
   return undefined;
 }

@@ -23,8 +23,6 @@ const FILES = [
 const BREAKS: Readonly<Record<string, string>> = {
   'tests/acceptance/guides/typescript.spec.ts: docs/guide/models.md': '-- based-on:',
   'tests/acceptance/guides/python.spec.ts: docs/guide/models.md': '-- based-on:',
-  'tests/acceptance/packages/python-client.spec.ts: the Python client passes test_declarations.py':
-    '-- based-on:',
 };
 const STAMP = join(ROOT, '.holdfast', 'servers', 'dist', 'complete');
 
@@ -37,10 +35,19 @@ beforeAll(() => {
     symlinkSync(join(ROOT, '.holdfast', name), join(tree, '.holdfast', name));
   }
   // The tests of 0.1.0 present no token to their shared process. A single process requires one; the nodes that 0.1.0 launches do not.
-  const framework = join(tree, 'tests', 'framework', 'launched-cluster.ts');
-  const source = readFileSync(framework, 'utf8');
-  writeFileSync(framework, source.replace('isSingle: true,', ''));
+  edit('tests/framework/launched-cluster.ts', 'isSingle: true,', '');
+  // Some cases count the lines of a generated migration, which now begins with `-- based-on:`.
+  edit(
+    'sdks/python/tests/test_declarations.py',
+    'return generated[f"0002_change_{name}.sql"]',
+    'return "".join(line for line in generated[f"0002_change_{name}.sql"].splitlines(True) if not line.startswith("-- based-on:"))',
+  );
 });
+
+function edit(file: string, before: string, after: string): void {
+  const path = join(tree, file);
+  writeFileSync(path, readFileSync(path, 'utf8').replace(before, after));
+}
 
 it.each(FILES)('pass %s', async (file) => {
   const report = join(tree, '.holdfast', 'report.json');

@@ -100,6 +100,16 @@ describe('an API key', () => {
     expect(await use(...secrets)).toEqual([401, 401, 401, 401]);
   });
 
+  it.each(['feeds', 'webhooks'] as const)('must own the %s that a session puts', async (kind) => {
+    const [session, { id }] = [await signIn(ALL), await createApiKey(cluster, ALL)];
+    const put = (key?: string) => send(session, `PUT ~/${kind}/given`, { ...OWNED[kind], owner_key: key });
+    expect(await put()).toMatchObject({ status: 403, detail: expect.stringContaining('owner_key') });
+    expect((await send(root, `GET ~/${kind}/given`)).status).toBe(404);
+    expect(await put(id)).toMatchObject({ owner: { id } });
+    expect(await send(root, `DELETE /v1/api-keys/${id}`)).toMatchObject({ [kind]: [{ name: 'given' }] });
+    expect((await send(session, 'POST ~/feeds/given:restart', {})).status).toBe(403);
+  });
+
   it('is the only owner of a schedule besides the root key, and gets none from a caller that cannot act as it', async () => {
     const [team, strong, weak, revoked] = await Promise.all(
       [TEAM, ALL, { ...TEAM, role: 'read' }, TEAM].map((grant) => createApiKey(cluster, grant)),

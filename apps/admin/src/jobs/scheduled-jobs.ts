@@ -1,10 +1,4 @@
-import {
-  AccessDenied,
-  type Caller,
-  findScheduleOwner,
-  type Owners,
-  type SystemRecords,
-} from '@holdfast/access';
+import { AccessDenied, type Caller, findOwner, type Owners, type SystemRecords } from '@holdfast/access';
 import type { JobSchedules, ReceivedMessage, ScheduleDefinition, ScheduleInfo } from '@holdfast/coordination';
 import { type Clock, PeriodicTask } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
@@ -74,14 +68,12 @@ export class ScheduledJobs {
     return Promise.all(visible.map((schedule) => this.#describe(schedule)));
   }
 
-  /** Creates or replaces a schedule. @throws HoldfastError like `Jobs.start` and {@link findScheduleOwner} */
+  /** Creates or replaces a schedule. @throws HoldfastError like `Jobs.start` and {@link findOwner} */
   async put(caller: Caller, name: string, request: NewJobSchedule): Promise<JobSchedule> {
     const { jobs, schedules, owners } = this.#parts;
     const { kind, parameters: given, cron, timeZone, ownerKey } = request;
     jobs.permitted(caller, kind, given);
-    const key = await findScheduleOwner(caller, ownerKey, owners, (owner) =>
-      jobs.permitted(owner, kind, given),
-    );
+    const key = await findOwner(caller, ownerKey, owners, (owner) => jobs.permitted(owner, kind, given));
     const before = await schedules.get(name);
     // The error of its kind would name its keyspace.
     if (before !== undefined && !jobs.maySee(caller, toTemplate(before)))

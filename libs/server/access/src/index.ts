@@ -22,7 +22,7 @@ export { bindSchemas } from './handle/caller-schemas.ts';
 export { bindStatements } from './handle/caller-statements.ts';
 export type { CallerWork } from './handle/services.ts';
 export { type Owners, type StoredOwner, storedOwnerSchema, toStoredOwner } from './owners.ts';
-export { findOwner, findScheduleOwner, ownerKeySchema } from './owner-key.ts';
+export { findOwner, ownerKeySchema } from './owner-key.ts';
 export { PER_OPERATION } from './usage/per-operation.ts';
 export { AccessDenied } from './grants/access-denied.ts';
 export { ApiKeyRing } from './api-keys/api-key-ring.ts';

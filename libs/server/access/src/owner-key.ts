@@ -12,14 +12,15 @@ export const ownerKeySchema = z
   .max(128)
   .optional()
   .describe(
-    'The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. A schedule requires it with a session, a JWT or a client certificate.',
+    'The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. It is required with a session, a JWT or a client certificate.',
   );
 
-type Keys = Pick<Owners, 'findApiKey'> | undefined;
-
 /**
- * Decides who owns what a request puts. That uses the rights, the limits and the share of its owner. So the caller must be able to act
- * as a named key anyway: it has the secret, or it administers the cluster and could rotate it.
+ * Decides who owns what a request puts. It must stop with the rights of its owner, and the only credentials that data nodes can check
+ * are API keys (ADR 0146).
+ *
+ * It uses the rights, the limits and the share of its owner. So the caller must be able to act as a named key anyway: it has the secret,
+ * or it administers the cluster and could rotate it.
  *
  * @param ownerKey see {@link ownerKeySchema}
  * @param permit throws unless a caller has the rights for the request. It is called for the API key.
@@ -28,10 +29,18 @@ type Keys = Pick<Owners, 'findApiKey'> | undefined;
 export async function findOwner(
   caller: Caller,
   ownerKey: string | undefined,
-  keys: Keys,
+  keys: Pick<Owners, 'findApiKey'> | undefined,
   permit: (owner: Caller) => unknown,
 ): Promise<Caller> {
-  if (ownerKey === undefined || ownerKey === caller.principal.id) return caller;
+  const { id, isTemporary, session } = caller.principal;
+  if (isTemporary === true && session === undefined)
+    throw denied('A temporary token cannot put a schedule. Use an API key.');
+  if (ownerKey === undefined || ownerKey === id) {
+    if (isApiKeyId(id) || id === 'root' || id === 'anonymous') return caller;
+    throw denied(
+      'A schedule, a feed or a webhook would outlive this credential. Give it to an API key with owner_key.',
+    );
+  }
   const owner = await keys?.findApiKey(ownerKey, caller.mayCluster('admin'));
   if (owner === undefined)
     throw denied(
@@ -45,22 +54,6 @@ export async function findOwner(
       : error;
   }
   return owner;
-}
-
-/** {@link findOwner} for a schedule. Data nodes run schedules, and the only credentials that they can check are API keys (ADR 0146). */
-export async function findScheduleOwner(
-  caller: Caller,
-  ownerKey: string | undefined,
-  keys: Keys,
-  permit: (owner: Caller) => unknown,
-): Promise<Caller> {
-  const { isTemporary, session } = caller.principal;
-  if (isTemporary === true && session === undefined)
-    throw denied('A temporary token cannot put a schedule. Use an API key.');
-  const owner = await findOwner(caller, ownerKey, keys, permit);
-  const { id } = owner.principal;
-  if (isApiKeyId(id) || id === 'root' || id === 'anonymous') return owner;
-  throw denied('A schedule would outlive this credential. Give it to an API key with owner_key.');
 }
 
 function denied(detail: string): AccessDenied {

@@ -6,7 +6,11 @@ export type Role = CallerRights['grants'][number]['role'];
 export const ROLES: readonly Role[] = ['monitor', 'read', 'write', 'admin'];
 
 /** @param keyspace its name, or `*` for the cluster */
-export function hasRole(grants: CallerRights['grants'], role: Role, keyspace: string): boolean {
+export function hasRole(
+  grants: readonly Pick<CallerRights['grants'][number], 'role' | 'keyspace'>[],
+  role: Role,
+  keyspace: string,
+): boolean {
   return grants.some(
     (grant) =>
       ROLES.indexOf(grant.role) >= ROLES.indexOf(role) &&

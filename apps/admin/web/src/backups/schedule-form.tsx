@@ -1,6 +1,5 @@
-import { apiKeyLabel, useApiKeys } from '../access/api-keys.ts';
+import { OwnerField } from '../access/owner-field.tsx';
 import { readJson } from '../api/resource.ts';
-import { caller } from '../api/rights.ts';
 import type { Schedule } from '../jobs/jobs.ts';
 import { Field, FormButton, Select } from '../parts/form.tsx';
 import type { FormValues } from '../parts/form-values.ts';
@@ -69,7 +68,7 @@ export function ScheduleForm() {
               hint="Minute, hour, day of the month, month and day of the week."
             />
           )}
-          <OwnerField />
+          <OwnerField noun="schedule" keyspace="*" />
           {values.text('job') !== 'drill' && (
             <fieldset>
               <legend>Backups to keep</legend>
@@ -87,25 +86,6 @@ export function ScheduleForm() {
         </>
       )}
     </FormButton>
-  );
-}
-
-/** A schedule cannot belong to a session, a JWT or a certificate, whose ids have a prefix with a colon. */
-function OwnerField() {
-  const keys = (useApiKeys().data ?? []).filter(
-    ({ state, grants }) =>
-      state === 'active' &&
-      grants.some(({ role, keyspace, prefix }) => role === 'admin' && keyspace === '*' && prefix === ''),
-  );
-  const none =
-    caller.value?.id.includes(':') === true ? 'Choose an API key' : 'The key that you have signed in with';
-  return (
-    <Select
-      label="Owner"
-      name="owner"
-      options={{ '': none, ...Object.fromEntries(keys.map((key) => [key.id, apiKeyLabel(key)])) }}
-      hint="An API key with the role admin for *. The schedule stops when that key is revoked or expires."
-    />
   );
 }
 

@@ -1,4 +1,5 @@
 import type { GetFeedResult } from '@holdfast/transport/http-api';
+import { OwnerField } from '../access/owner-field.tsx';
 import { keyspacePath } from '../api/action.ts';
 import { useResource } from '../api/resource.ts';
 import { may } from '../api/rights.ts';
@@ -102,26 +103,34 @@ function FeedState({ state, failure, pause_reason: pauseReason }: Feed) {
 
 function RestartFeed({
   keyspace,
-  feed: { name, state },
+  feed: { name, state, owner },
 }: {
   readonly keyspace: string;
   readonly feed: Feed;
 }) {
   return (
-    <ActionButton
+    <FormButton
+      button="Restart …"
       label={`Restart ${name}`}
-      action={{ method: 'POST', path: `${feedPath(keyspace, name)}:restart`, body: {} }}
-      question={{
-        title: `Restart the feed ${name}?`,
-        text:
-          state === 'paused'
-            ? 'It continues where it has stopped, and you become its owner.'
-            : 'It starts at the present, without the changes that it has missed. If it was created with the existing rows, it sends them again.',
-        action: 'Restart feed',
-      }}
+      title={`Restart the feed ${name}`}
+      submit="Restart feed"
+      toAction={(values) => ({
+        method: 'POST',
+        path: `${feedPath(keyspace, name)}:restart`,
+        body: { owner_key: values.text('owner') },
+      })}
     >
-      Restart …
-    </ActionButton>
+      {() => (
+        <>
+          <p>
+            {state === 'paused'
+              ? 'It continues where it has stopped.'
+              : 'It starts at the present, without the changes that it has missed. If it was created with the existing rows, it sends them again.'}
+          </p>
+          <OwnerField noun="feed" keyspace={keyspace} initial={owner?.id} />
+        </>
+      )}
+    </FormButton>
   );
 }
 
@@ -158,6 +167,7 @@ function CreateFeed({ keyspace }: { readonly keyspace: string }) {
           where: values.text('where'),
           include_existing: values.isChecked('existing') || undefined,
           omit_unchanged: values.isChecked('unchanged') || undefined,
+          owner_key: values.text('owner'),
         },
       })}
     >
@@ -178,6 +188,7 @@ function CreateFeed({ keyspace }: { readonly keyspace: string }) {
             placeholder="status = 'open'"
             hint="Optional. Only changes whose old or new value satisfies it."
           />
+          <OwnerField noun="feed" keyspace={keyspace} />
           <Choice label="Include existing rows" name="existing" hint="Begins with one event for each row." />
           <Choice
             label="Omit unchanged values"

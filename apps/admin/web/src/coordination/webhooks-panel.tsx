@@ -1,5 +1,6 @@
 import type { SetWebhookResult } from '@holdfast/transport/http-api';
 import { showSecret } from '../access/new-secrets.tsx';
+import { OwnerField } from '../access/owner-field.tsx';
 import { type Action, keyspacePath } from '../api/action.ts';
 import { useResource } from '../api/resource.ts';
 import { ActionButton } from '../parts/action-button.tsx';
@@ -24,6 +25,7 @@ function toAction(keyspace: string, queue: string, values: FormValues): Action {
     timeout_ms: values.durationMs('timeout'),
     concurrency: values.number('concurrency'),
     paused: values.isChecked('paused'),
+    owner_key: values.text('owner'),
   };
   return { method: 'PUT', path: webhookPath(keyspace, queue), body };
 }
@@ -96,7 +98,14 @@ export function WebhooksPanel({ keyspace }: { readonly keyspace: string }) {
   );
 }
 
-function SettingsFields({ url, format, timeout_ms: timeoutMs, concurrency, paused }: Partial<Webhook>) {
+function SettingsFields({
+  url,
+  format,
+  timeout_ms: timeoutMs,
+  concurrency,
+  paused,
+  owner,
+}: Partial<Webhook>) {
   return (
     <>
       <Field
@@ -124,6 +133,7 @@ function SettingsFields({ url, format, timeout_ms: timeoutMs, concurrency, pause
           initial={concurrency?.toString()}
         />
       </div>
+      <OwnerField noun="webhook" keyspace="*" initial={owner?.id} />
       <Choice label="Paused" name="paused" initial={paused === true} hint="The messages wait in the queue." />
     </>
   );

@@ -1,4 +1,4 @@
-import { type Caller, findOwner, findScheduleOwner, type Role } from '@holdfast/access';
+import { type Caller, findOwner, type Role } from '@holdfast/access';
 import type { Owner } from '@holdfast/catalog';
 import type { Named } from '@holdfast/client';
 import {
@@ -141,7 +141,7 @@ export class CallerCoordination implements Coordination {
     const { keyspace, queue } = request;
     const granted = permitSchedule(this.#caller, request);
     this.#caller.countCoordination('write');
-    const { owner } = await findScheduleOwner(this.#caller, ownerKey, this.#services.owners, (key) =>
+    const { owner } = await findOwner(this.#caller, ownerKey, this.#services.owners, (key) =>
       granted.push(...permitSchedule(key, request)),
     );
     const bound = { ...request, keyspace: findOldestId(granted) ?? keyspace };

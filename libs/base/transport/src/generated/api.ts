@@ -1512,7 +1512,7 @@ export type PutFeedBody = {
     readonly maxAttempts?: number | undefined;
     /** The delay of the first retry, which doubles with each further one. Default 1,000. From 0 to 3,600,000. */
     readonly backoffMs?: number | undefined;
-    /** The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. A schedule requires it with a session, a JWT or a client certificate. */
+    /** The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. It is required with a session, a JWT or a client certificate. */
     readonly ownerKey?: string | undefined;
 };
 
@@ -1608,7 +1608,7 @@ export type DeleteFeedResult = {
 };
 
 export type RestartFeedBody = {
-    /** The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. A schedule requires it with a session, a JWT or a client certificate. */
+    /** The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. It is required with a session, a JWT or a client certificate. */
     readonly ownerKey?: string | undefined;
     /** Begins with an event for each existing row. Default: as in the definition of the feed. */
     readonly includeExisting?: boolean | undefined;
@@ -2163,7 +2163,7 @@ export type PutQueueScheduleBody = {
     readonly catchUpMs?: number | undefined;
     /** With `skip`, an occurrence is skipped while the last message is waiting or in flight. Default `allow`. */
     readonly overlap?: 'allow' | 'skip' | undefined;
-    /** The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. A schedule requires it with a session, a JWT or a client certificate. */
+    /** The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. It is required with a session, a JWT or a client certificate. */
     readonly ownerKey?: string | undefined;
 };
 
@@ -2408,7 +2408,7 @@ export type SetWebhookBody = {
     readonly concurrency?: number | undefined;
     /** Nothing is sent, and the messages wait in the queue. Default false. */
     readonly paused?: boolean | undefined;
-    /** The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. A schedule requires it with a session, a JWT or a client certificate. */
+    /** The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. It is required with a session, a JWT or a client certificate. */
     readonly ownerKey?: string | undefined;
 };
 

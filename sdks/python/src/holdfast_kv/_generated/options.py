@@ -44,14 +44,14 @@ class FeedDefinition(TypedDict):
     """
     owner_key: NotRequired[str | None]
     """
-    The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. A schedule requires it with a session, a JWT or a client certificate.
+    The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. It is required with a session, a JWT or a client certificate.
     """
 
 
 class FeedRestart(TypedDict):
     owner_key: NotRequired[str | None]
     """
-    The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. A schedule requires it with a session, a JWT or a client certificate.
+    The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. It is required with a session, a JWT or a client certificate.
     """
     include_existing: NotRequired[bool | None]
     """
@@ -176,7 +176,7 @@ class ScheduleDefinition(TypedDict):
     """
     owner_key: NotRequired[str | None]
     """
-    The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. A schedule requires it with a session, a JWT or a client certificate.
+    The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. It is required with a session, a JWT or a client certificate.
     """
 
 
@@ -199,7 +199,7 @@ class WebhookDefinition(TypedDict):
     """
     owner_key: NotRequired[str | None]
     """
-    The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. A schedule requires it with a session, a JWT or a client certificate.
+    The API key that becomes the owner, and needs the rights for this request: its id for an administrator of the cluster, and otherwise the whole key. Default: the caller. It is required with a session, a JWT or a client certificate.
     """
 
 

@@ -255,6 +255,7 @@ export class ClusterRestore {
     }
     // Before the keyspaces: nodes and gateways read the end of a name once for each of them.
     await this.#addMissing(own, system.keyspaceEnds);
+    await this.#addMissing(own, system.auditSettings);
     for (const row of system.governance) await put(row);
     for (const record of keyspaces) {
       const replication = await this.#cluster.client.keyspaceAdmin.place(record.replication, record.id);

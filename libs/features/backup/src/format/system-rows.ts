@@ -42,6 +42,8 @@ export interface SystemRows {
   readonly keyspaceEnds: readonly SystemRow[];
   /** Which history of migrations governs each keyspace. */
   readonly governance: readonly SystemRow[];
+  /** Which keyspaces are audited, and the retention of the log. Empty for the defaults. */
+  readonly auditSettings: readonly SystemRow[];
   /** The webhooks with their wrapped secrets, followed by the record that makes gateways read them. Empty if there is no webhook. */
   readonly webhooks: readonly SystemRow[];
 }
@@ -54,6 +56,7 @@ const API_KEYS = 'api-key/';
 export const JOBS = 'job/';
 export const JOB_CHECKPOINTS = 'job-checkpoint/';
 const KEYSPACE_ENDS = 'ended-keyspace/';
+const AUDIT_SETTINGS = 'audit/settings';
 const COUNTERS = [KEYSPACE_COUNTER_KEY, INDEX_COUNTER_KEY].map((key) => decodeUtf8(key));
 
 export async function systemRowsAt(
@@ -71,6 +74,7 @@ export async function systemRowsAt(
   const dynamoDbCredentials: SystemRow[] = [];
   const keyspaceEnds: SystemRow[] = [];
   const governance: SystemRow[] = [];
+  const auditSettings: SystemRow[] = [];
   const jobs: SystemRow[] = [];
   const use = (row: { readonly key: Uint8Array; readonly value: Uint8Array }): undefined => {
     const name = decodeUtf8(row.key) ?? '';
@@ -93,6 +97,8 @@ export async function systemRowsAt(
       dynamoDbCredentials.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(GOVERNANCE_PREFIX)) {
       governance.push({ key: utf8(name), ...stored });
+    } else if (name === AUDIT_SETTINGS) {
+      auditSettings.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(KEYSPACE_ENDS)) {
       if (decodeKeyspaceEnd(stored.value).endedMs > 0) keyspaceEnds.push({ key: utf8(name), ...stored });
     } else if (name.startsWith(JOBS) || name.startsWith(JOB_CHECKPOINTS)) {
@@ -116,6 +122,7 @@ export async function systemRowsAt(
     dynamoDbCredentials,
     keyspaceEnds,
     governance,
+    auditSettings,
     jobs,
     webhooks:
       webhooks.length === 0

@@ -139,6 +139,27 @@ describe('a restore into a new cluster', () => {
     },
   );
 
+  it.each([undefined, '{"retention_days":7}'])(
+    'restores the settings of the audit log, unless the new cluster has its own: %s',
+    async (own) => {
+      const settings = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: utf8('audit/settings') };
+      const backedUp = '{"retention_days":3650,"data_access":{"default":"all"}}';
+      const source = new World();
+      const { id: backup } = await source.run(async () => {
+        await source.client.execute({ kind: OpKind.put, ...settings, value: utf8(backedUp) });
+        return createBackup(source.backups);
+      });
+      const target = new World(2, source.objects);
+      await target.run(async () => {
+        if (own !== undefined)
+          await target.client.execute({ kind: OpKind.put, ...settings, value: utf8(own) });
+        await restoreBackup(target.backups, { backup });
+        const { value } = await target.client.execute({ kind: OpKind.get, ...settings });
+        expect(decodeUtf8(value)).toBe(own ?? backedUp);
+      });
+    },
+  );
+
   it(
     'succeeds when the backup was made while the rebuild of a unique index was failing',
     FULL_SCALE_ONLY,

@@ -96,6 +96,13 @@ describe.each(WAYS)('over %s', (way) => {
     );
   });
 
+  it.each(['SELECT SUM(email) FROM users', "INSERT INTO typed (_key, n) SELECT 'a', SUM(email) FROM users"])(
+    '%s names the keyspace of a row with the wrong type',
+    async (text) => {
+      await expect(db.query(text)).rejects.toThrow('the keyspace "users": in the row "zoë", email ');
+    },
+  );
+
   it.each([
     ['CREATE INDEX i ON nope (a)', MISSING],
     ['DROP INDEX i ON users', 'the index "i" of "users": '],

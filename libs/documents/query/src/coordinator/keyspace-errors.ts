@@ -29,6 +29,7 @@ export function permitRows(
 /** @param request with valid syntax @returns the error itself if it is not about a keyspace */
 export function nameKeyspace(error: HoldfastError, { text, cursor }: StatementRequest): HoldfastError {
   const { code, detail = error.info.title } = error;
+  if (code === 'HF_QUERY_INVALID' && detail.startsWith('in the row ')) return nameSource(error, text, detail);
   if (code !== 'HF_KEYSPACE_NOT_FOUND' && code !== 'HF_UNSUPPORTED') return error;
   const { keyspaces } = parseQuery(text);
   const known = keyspaces.find((name) => detail === describeMissingKeyspace(name));
@@ -41,6 +42,13 @@ export function nameKeyspace(error: HoldfastError, { text, cursor }: StatementRe
         ? `there is no keyspace ${listed}, or this token has no rights in it`
         : `the keyspace ${listed} has been replaced, as by a restore, or deleted since the statement began`;
   return names.length === 0 ? error : locate(error, text, names, reason);
+}
+
+/** Adds the keyspace to the message of a `MismatchError`. In a join, the name of its field begins with its table instead. */
+function nameSource(error: HoldfastError, text: string, detail: string): HoldfastError {
+  const { keyspaces, statement } = parseQuery(text);
+  const read = (statement.kind === 'insert' ? statement.source?.query.keyspaces : undefined) ?? keyspaces;
+  return read.length === 1 ? withDetail(error, `the keyspace ${JSON.stringify(read[0])}: ${detail}`) : error;
 }
 
 /** @param names the keyspaces that can have caused the error */

@@ -226,7 +226,7 @@ function checkFitsTransaction({ consistency = Consistency.strong, idempotencyKey
 /** Converts errors of the query library to those of the API. */
 function toApiError(error: unknown, request: StatementRequest): unknown {
   if (error instanceof QueryError || error instanceof MismatchError)
-    return new HoldfastError('HF_QUERY_INVALID', { detail: error.message });
+    return nameKeyspace(new HoldfastError('HF_QUERY_INVALID', { detail: error.message }), request);
   if (error instanceof QueryRequestError)
     return new HoldfastError('HF_BAD_REQUEST', { detail: error.message });
   if (error instanceof CostError) return new HoldfastError('HF_QUERY_TOO_LARGE', { detail: error.message });

@@ -53,6 +53,8 @@ export interface HoldfastStore extends Measurable {
   readonly url: string;
   /** The directory of its checkout. */
   readonly root: string;
+  /** Of its servers. */
+  readonly pids: readonly number[];
   /** Opens another client, which the caller closes. @param gateway its number; the first one is 0 and the default */
   readonly connect: (token: string, gateway?: number) => Promise<Client>;
   /** Only this build has one, and only with `--profile`. */
@@ -111,6 +113,7 @@ async function startHoldfast(
     name,
     url,
     root,
+    pids: children.map(({ pid }) => pid),
     connect: (token, gateway = 0) => client.connect(urls[gateway], { token }),
     db: stack.use(await client.connect(url, { token: ROOT_KEY })),
     profiler: profiles === undefined ? undefined : new Profiler(directory, servers, profiles),

@@ -1,22 +1,17 @@
 /**
- * `npm run bench -- sql [--pairs 5] [--rows 200000] [--only join] [--node-flags=…]`: statements over HTTP on three nodes, beside one
- * PostgreSQL with the same documents as `jsonb`. The two alternate, and each figure is a median.
+ * `npm run bench -- sql [--pairs 5] [--rows 200000] [--only join] [--against COMMIT]`: statements over HTTP on three nodes, beside one
+ * PostgreSQL with the same documents as `jsonb`, and beside another build. They alternate, and each figure is a median.
  */
-import { mkdtempSync, rmSync } from 'node:fs';
-import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import type { Client } from '@holdfast/client';
-import { connect } from '@holdfast/client/node';
 import { Prng } from '@holdfast/io';
 import { trailingCpuSeconds } from '../against/trailing-work.ts';
 import { environment } from '../harness/environment.ts';
 import { Keys } from '../harness/load/keys.ts';
 import { inLoops, withRetries } from '../harness/benchmark-cluster.ts';
 import { median } from '../harness/statistics.ts';
-import { ROOT_KEY } from '../harness/systems/cluster-id.ts';
-import { holdfastHttp } from '../harness/systems/holdfast-http.ts';
+import { type HoldfastStore, startStores, STORE_OPTIONS } from '../harness/stores.ts';
 import { Postgres } from '../harness/systems/postgres.ts';
 import { measureSeconds } from '../growth/growing-cluster.ts';
 
@@ -25,7 +20,7 @@ const { values } = parseArgs({
     pairs: { type: 'string', default: '5' },
     rows: { type: 'string', default: '200000' },
     only: { type: 'string', default: '' },
-    'node-flags': { type: 'string', default: '' },
+    against: STORE_OPTIONS.against,
   },
 });
 const SHOPS = 500;
@@ -68,12 +63,16 @@ function createTables(count: number): Readonly<Record<string, readonly (readonly
   return { orders, shops };
 }
 
-async function load(db: Client, postgres: Postgres): Promise<void> {
+async function load(builds: readonly HoldfastStore[], postgres: Postgres): Promise<void> {
   for (const [name, rows] of Object.entries(createTables(Number(values.rows)))) {
-    await db.keyspaces.create(name);
-    await inLoops(4, Math.ceil(rows.length / BATCH_ROWS), (batch) =>
-      withRetries(() => db.keyspace(name).setMany(rows.slice(batch * BATCH_ROWS, (batch + 1) * BATCH_ROWS))),
-    );
+    for (const { db } of builds) {
+      await db.keyspaces.create(name);
+      await inLoops(4, Math.ceil(rows.length / BATCH_ROWS), (batch) =>
+        withRetries(() =>
+          db.keyspace(name).setMany(rows.slice(batch * BATCH_ROWS, (batch + 1) * BATCH_ROWS)),
+        ),
+      );
+    }
     const lines = rows.map(([key, document]) => `${key}\t${JSON.stringify(document)}\n`).join('');
     postgres.execute(
       `CREATE TABLE ${name} (key text PRIMARY KEY, doc jsonb); COPY ${name} FROM stdin;\n${lines}\\.\nVACUUM ANALYZE; CHECKPOINT;`,
@@ -81,50 +80,59 @@ async function load(db: Client, postgres: Postgres): Promise<void> {
   }
 }
 
-/** Prints one row of the table. The first pair only warms up. */
-async function compare(name: string, ours: () => Promise<number>, theirs: () => number): Promise<void> {
-  if (!new RegExp(values.only).test(name)) return;
-  const pairs: (readonly [number, number])[] = [];
-  for (let pair = 0; pair <= Number(values.pairs); pair++) pairs.push([await ours(), theirs()]);
-  const figures = [0, 1].map((side) => median(pairs.slice(1).map((pair) => pair[side])).toFixed(0));
-  const ratio = median(pairs.slice(1).map(([a, b]) => a / b));
-  console.log(`| ${name} | ${figures.join(' | ')} | ${ratio.toFixed(1)} |`);
-}
-
 await using stack = new AsyncDisposableStack();
 const postgres = stack.use(new Postgres());
-const directory = mkdtempSync(join(tmpdir(), 'holdfast-sql-'));
-stack.defer(() => rmSync(directory, { recursive: true, force: true }));
-const nodeFlags = values['node-flags'].split(' ').filter((flag) => flag !== '');
-const system = stack.adopt(await holdfastHttp.start({ directory, nodeFlags }), (running) => running.stop());
-if (system.target.kind !== 'holdfast-http') throw new Error('the system has no gateway');
-const db = stack.use(
-  await connect(`http://${system.target.address}`, { token: ROOT_KEY, deadlineMs: DEADLINE_MS }),
-);
-const settle = (): Promise<unknown> => trailingCpuSeconds(system.children.map(({ pid }) => pid));
-await load(db, postgres);
+const builds = (
+  await startStores(stack, { against: values.against, 'no-postgres': true, connections: '0' })
+).filter((store) => store.kind === 'holdfast');
+const settle = (): Promise<unknown> => trailingCpuSeconds(builds.flatMap(({ pids }) => pids));
+await load(builds, postgres);
 await settle();
+
+/** Prints one row of the table. The first round only warms up, and the builds take turns in going first. */
+async function compare(
+  name: string,
+  ours: (db: Client) => Promise<number>,
+  theirs: () => number,
+): Promise<void> {
+  if (!new RegExp(values.only).test(name)) return;
+  const rounds: number[][] = [];
+  for (let round = 0; round <= Number(values.pairs); round++) {
+    const ms: number[] = [];
+    for (const build of round % 2 === 0 ? builds : builds.toReversed())
+      ms[builds.indexOf(build)] = await ours(build.db);
+    ms.push(theirs());
+    if (round > 0) rounds.push(ms);
+  }
+  const cells = rounds[0].flatMap((_, side) => [
+    median(rounds.map((ms) => ms[side])).toFixed(0),
+    ...(side === 0 ? [] : [median(rounds.map((ms) => ms[0] / ms[side])).toFixed(2)]),
+  ]);
+  console.log(`| ${name} | ${cells.join(' | ')} |`);
+}
 
 console.log(
   `Ran on: ${JSON.stringify(environment())}, PostgreSQL ${postgres.execute('SHOW server_version')}`,
 );
-console.log('| statement | Holdfast, ms | PostgreSQL, ms | ratio |\n| --- | ---: | ---: | ---: |');
+const others = [...builds.slice(1).map(({ name }) => name), 'PostgreSQL'];
+console.log(`| statement | Holdfast, ms |${others.map((name) => ` ${name}, ms | ratio |`).join('')}`);
+console.log(`| --- | ---: |${' ---: | ---: |'.repeat(others.length)}`);
 for (const [name, [ours, theirs]] of Object.entries(STATEMENTS)) {
   const expected = Number(postgres.execute(`SELECT COUNT(*) FROM (${theirs}) AS result`));
-  const read = async (): Promise<void> => {
+  const read = async (db: Client): Promise<void> => {
     let rows = 0;
-    for await (const _ of db.query(ours)) rows++;
+    for await (const _ of db.query(ours, [], { deadlineMs: DEADLINE_MS })) rows++;
     if (rows !== expected) throw new Error(`${name}: ${rows} rows instead of ${expected}`);
   };
   await compare(
     name,
-    async () => 1000 * (await measureSeconds(read)),
+    async (db) => 1000 * (await measureSeconds(() => read(db))),
     () => postgres.measure(theirs),
   );
 }
 await compare(
   'index build',
-  async () => {
+  async (db) => {
     const seconds = await measureSeconds(async () => {
       await db.indexes.create('orders', 'by_customer', ['customer']);
       while ((await db.indexes.describe('orders', 'by_customer')).state !== 'ready') await sleep(25);

@@ -109,7 +109,7 @@ function findEdit(
   );
   const isExtended = record.applied_at !== undefined && steps.length > record.statements.length;
   if (isExtended || edited.some(([, { state }]) => state === 'applied'))
-    return `${file} has changed since it was applied: restore it, and add a new migration`;
+    return `${file} has changed since it was applied: restore it, and add a new migration. If only the wording of its statements has changed, run holdfast migrate resolve --applied ${record.version}`;
   for (const [position, statement] of edited) {
     const { progress, following = [] } = statement;
     if (progress === undefined) continue;

@@ -77,7 +77,7 @@ function planResolution(entries: readonly Entry[], resolution: Resolution, now: 
     const pending = { version, file, statements: [] };
     switch (marks.get(version)) {
       case 'applied': {
-        if (record?.applied_at !== undefined) return [];
+        if (record?.applied_at !== undefined) return migration ? reword(record, migration) : [];
         if (migration === undefined || migration.todo !== undefined)
           throw badRequest(`${file} is missing or has a gap, so it cannot be marked as applied`);
         const statements = migration.steps.map((step) => toStatementRecord(step, 'applied'));
@@ -99,6 +99,28 @@ function planResolution(entries: readonly Entry[], resolution: Resolution, now: 
         return record === undefined && i < lastApplied ? [pending] : [];
     }
   });
+}
+
+/** The record of an applied migration whose statements have other texts. Any other edit stays a contradiction. */
+function reword(record: MigrationRecord, { file, steps }: Migration): MigrationRecord[] {
+  const isReworded =
+    file === record.file &&
+    steps.length === record.statements.length &&
+    steps.some(({ digest }, i) => digest !== record.statements[i].digest) &&
+    record.statements.every(
+      ({ kind, keyspace }, i) => steps[i].action.kind === kind && steps[i].action.keyspace === keyspace,
+    );
+  return isReworded
+    ? [
+        {
+          ...record,
+          statements: steps.map((step, i) => ({
+            ...record.statements[i],
+            ...toStatementRecord(step, 'applied'),
+          })),
+        },
+      ]
+    : [];
 }
 
 /** Each write is conditional, because a caller that has lost the lock must not undo the work of its successor. */

@@ -192,7 +192,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     imports: [...libs('io'), '@opentelemetry/*', 'pino'],
     nodeUnder: 'src/',
   },
-  'libs/server/service': { imports: [...libs('telemetry'), 'zod'], nodeUnder: 'src/' },
+  'libs/server/service': { imports: [...libs('io', 'telemetry'), 'zod'], nodeUnder: 'src/' },
   'libs/server/http': {
     imports: [...libs('io', 'json', 'telemetry', 'wire', 'service'), '@nestjs/*', 'fastify', 'zod'],
     nodeUnder: 'src/',

@@ -268,6 +268,27 @@ async def test_elects_candidates_in_turn(db: AsyncClient, keys: Keys) -> None:
         await keys.set("a", 3, fence=first)
 
 
+async def test_parameters_and_columns_have_types(db: AsyncClient, keys: Keys) -> None:
+    class Ticket(pydantic.BaseModel):
+        took: timedelta
+        waited: timedelta | None = None
+
+    closed = (NOON + timedelta(minutes=90)).isoformat()
+    await keys.set("short", {"took": timedelta(minutes=9), "opened": "2026-01-02T10:00:00-05:00"})
+    await keys.set("long", {"took": timedelta(hours=10), "opened": NOON, "closed": closed})
+    hour = timedelta(hours=1)
+    text = f"SELECT took, closed::timestamptz - opened AS waited FROM {keys.name} WHERE "
+    for condition, parameter in (("took > $1", hour), ("opened < $1", NOON + hour)):
+        query = db.query(text + condition, [parameter], model=Ticket)
+        assert await query.all() == [Ticket(took=10 * hour, waited=1.5 * hour)]
+        assert [(one.name, one.type) for one in query.columns] == [
+            ("took", "unknown"),
+            ("waited", "duration"),
+        ]
+        with fails("HF_PRECONDITION_FAILED"):
+            await keys.set("short", {}, where=condition, parameters=[parameter])
+
+
 async def test_sql_compares_times_and_decimals_by_their_values(db: AsyncClient, keys: Keys) -> None:
     zone = timezone(timedelta(hours=-11))
     times = [NOON + timedelta(microseconds=step) for step in (0, 1, 1000, 1_000_000)]

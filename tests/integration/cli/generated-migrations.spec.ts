@@ -127,9 +127,9 @@ it('removes a field with a token for a prefix, which cannot list feeds', async (
     { role: 'write', keyspace: 'own_records' },
     { role: 'write', keyspace: 'users', prefix: '249' },
   );
-  await holdfast(['query', "UPDATE users SET own = 1 WHERE _key = '249'"]);
+  await holdfast(['query', "UPDATE users SET _value.own = 1 WHERE _key = '249'"]);
   const own = mkdtempSync(join(folder, 'own-'));
-  writeFileSync(join(own, '1.sql'), 'UPDATE users REMOVE own WHERE own IS NOT MISSING');
+  writeFileSync(join(own, '1.sql'), 'UPDATE users REMOVE _value.own WHERE _value.own IS NOT MISSING');
   writeFileSync(join(own, 'records-keyspace.txt'), 'own_records\n');
   // Another history governs the keyspace, and continues to.
   expect((await holdfast(['migrate', own], key)).err).toContain('in doubt');

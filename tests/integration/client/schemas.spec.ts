@@ -78,12 +78,11 @@ describe.each(WAYS)('schemas through %s', (way) => {
     await rows.set('z', { ...OPEN, email: 'a@example.com' });
   });
 
-  it('make statements reject a field that cannot exist, once all rows are valid', async () => {
+  it('make statements reject a field that the schema does not list', async () => {
     const { name, rows } = await create();
     await rows.set('a', { ...OPEN, old: 1 });
     await db.schemas.set(name, TICKET);
-    await db.query(`UPDATE ${name} REMOVE old WHERE old = 1`);
-    await db.schemas.validate(name);
+    await db.query(`UPDATE ${name} REMOVE _value.old WHERE _value.old = 1`);
     const rejected = [
       `SELECT _key FROM ${name} WHERE staus = 'open'`,
       `SELECT staus FROM ${name} ORDER BY staus`,
@@ -98,7 +97,7 @@ describe.each(WAYS)('schemas through %s', (way) => {
     for (const statement of rejected)
       await expect(db.query(statement), statement).rejects.toMatchObject({
         code: 'HF_QUERY_INVALID',
-        detail: expect.stringContaining(`the schema of ${name} allows no field sta`) as string,
+        detail: expect.stringContaining(`the schema of ${name} has no field sta`) as string,
       });
     const grouped = `SELECT status AS s, COUNT(*) AS n FROM ${name} GROUP BY s HAVING n > 0 ORDER BY n`;
     expect(await db.query(grouped)).toEqual([{ s: 'open', n: 1 }]);

@@ -1,16 +1,20 @@
-import type { Client } from '@holdfast/client';
+import { type Client, HoldfastError } from '@holdfast/client';
+import { parseDecimal } from '@holdfast/json';
 import pg from 'pg';
 import { COLUMNS, type Document, type Statement } from './statement-generator.ts';
 
 type Scalar = string | number | boolean | null;
 type Row = Readonly<Record<string, Scalar | undefined>>;
 
-const { TIMESTAMP, TIMESTAMPTZ, INTERVAL, NUMERIC } = pg.types.builtins;
+const { BOOL, TIMESTAMP, TIMESTAMPTZ, INTERVAL, NUMERIC } = pg.types.builtins;
 const JSON_SCHEMAS = {
   text: { type: ['string', 'null'] },
   integer: { type: ['integer', 'null'] },
   timestamptz: { type: ['string', 'null'], format: 'date-time' },
   date: { type: ['string', 'null'], format: 'date' },
+  boolean: { type: ['boolean', 'null'] },
+  numeric: { type: ['number', 'null'], format: 'decimal' },
+  interval: { type: ['string', 'null'], format: 'duration' },
 };
 
 /** Holdfast and PostgreSQL with the same tables. */
@@ -34,15 +38,18 @@ export class EnginePair implements AsyncDisposable {
     this.postgres = postgres;
   }
 
-  async createTable(name: string): Promise<void> {
-    const fields = Object.entries(COLUMNS);
+  async createTable(
+    name: string,
+    types: Readonly<Record<string, keyof typeof JSON_SCHEMAS>> = COLUMNS,
+  ): Promise<void> {
+    const fields = Object.entries(types);
     const columns = [['_key', 'text'], ...fields].map(
       ([field, type]) => `${field} ${type}${type === 'text' ? ' COLLATE "C"' : ''}`,
     );
     await this.postgres.query(`CREATE TEMPORARY TABLE ${name} (${columns.join()})`);
     await this.holdfast.keyspaces.create(name);
     const properties = Object.fromEntries(fields.map(([field, type]) => [field, JSON_SCHEMAS[type]]));
-    await this.holdfast.schemas.set(name, { type: 'object', properties, additionalProperties: false });
+    await this.holdfast.schemas.set(name, { type: 'object', properties });
   }
 
   async put(table: string, rows: readonly (readonly [key: string, Document])[]): Promise<void> {
@@ -75,6 +82,29 @@ export class EnginePair implements AsyncDisposable {
     return { expected: format(rows), actual: typeof own === 'string' ? [own] : format(own) };
   }
 
+  /** The rows of both engines with all digits, or `refused`. PostgreSQL keeps no change. */
+  async attempt(text: string): Promise<{ expected: string[] | 'refused'; actual: string[] | 'refused' }> {
+    await this.postgres.query('BEGIN');
+    const result = await this.postgres.query<Row>(text).catch(unlessRefused);
+    await this.postgres.query('ROLLBACK');
+    const page = await this.holdfast.statements.page({ text, parameters: [] }).catch(unlessRefused);
+    const own = page?.rows.map(
+      (row) => JSON.parse(row, (_, value, { source }) => (typeof value === 'number' ? source : value)) as Row,
+    );
+    const format = (rows: readonly Row[]): string[] =>
+      rows
+        .map((row) =>
+          (result?.fields ?? [])
+            .map(({ name, dataTypeID }) => normalizeExactly(row[name] ?? null, dataTypeID))
+            .join('|'),
+        )
+        .sort();
+    return {
+      expected: result === undefined ? 'refused' : format(result.rows),
+      actual: own === undefined || (page?.changes?.failed ?? 0) > 0 ? 'refused' : format(own),
+    };
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     await this.postgres.end();
     await this.holdfast.close();
@@ -88,6 +118,22 @@ function normalize(value: Scalar, type: number): string {
   if (type === Number(TIMESTAMP)) return String(value).endsWith('Z') ? 'an instant' : toUtc(String(value));
   if (type === Number(NUMERIC)) return String(Number(value));
   return String(type === Number(INTERVAL) && typeof value === 'string' ? toMilliseconds(value) : value);
+}
+
+function unlessRefused(error: unknown): undefined {
+  const isRefusal =
+    error instanceof HoldfastError ? error.code.startsWith('HF_QUERY_') : error instanceof pg.DatabaseError;
+  if (!isRefusal) throw error;
+}
+
+/** As {@link normalize}, for numbers that are given by their digits. */
+function normalizeExactly(value: Scalar, type: number): string {
+  const text = String(value);
+  if (type === Number(BOOL) && value !== null) return text[0];
+  if (type === Number(NUMERIC) && value !== null) return JSON.stringify(parseDecimal(text));
+  if (type !== Number(INTERVAL) || value === null) return normalize(value, type);
+  if (/^-?P/.test(text)) return String(Temporal.Duration.from(text).total('milliseconds'));
+  return String(Number.isNaN(Number(text)) ? toMilliseconds(text) : Number(text));
 }
 
 function toUtc(time: string): string {

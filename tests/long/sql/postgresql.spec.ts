@@ -10,6 +10,7 @@ import { afterAll, beforeAll, expect, it, type TestContext } from 'vitest';
 import { type QueueServer, startPostgres } from '../../framework/queue-servers.ts';
 import { EnginePair } from './engine-pair.ts';
 import { COLUMNS, type Statement, StatementGenerator } from './statement-generator.ts';
+import { drawStatement, TYPED_COLUMNS, TYPED_ROWS } from './wrong-statements.ts';
 
 const PAGE = join(import.meta.dirname, '../../../docs/reference/sql.md');
 const SEED = Number(process.env['HOLDFAST_TEST_PROPERTY_SEED'] ?? 1);
@@ -92,6 +93,36 @@ it.for([
   }
   expect(withRows).toBeGreaterThan(STATEMENTS / 2);
   if (STATEMENTS >= 1000) expect(unusedIndexes).toEqual([]);
+});
+
+it('refuses what PostgreSQL refuses, and gives no other answer', async (context) => {
+  await using engines = await openEngines(context);
+  await engines.createTable('typed', TYPED_COLUMNS);
+  const rows = Object.entries(TYPED_ROWS);
+  for (const [key, json] of rows)
+    await engines.postgres.query('INSERT INTO typed SELECT * FROM json_populate_record(NULL::typed, $1)', [
+      `{"_key":"${key}",${json.slice(1)}`,
+    ]);
+  const fill = () =>
+    engines.holdfast.statements.page({
+      text: `INSERT INTO typed (_key, _value) VALUES ${rows.map(([key], i) => `('${key}', $${i + 1})`).join()} ON CONFLICT DO UPDATE SET _value = excluded._value`,
+      parameters: rows.map(([, json]) => json),
+    });
+  await fill();
+  const random = new Prng(SEED);
+  const counts = { wrong: 0, answered: 0, refusedAlone: 0 };
+  for (let i = 0; i < 2 * STATEMENTS; i++) {
+    const text = drawStatement(random);
+    const { expected, actual } = await engines.attempt(text);
+    counts[expected === 'refused' ? 'wrong' : actual === 'refused' ? 'refusedAlone' : 'answered']++;
+    if (actual === 'refused') continue;
+    // By the table of differences, a time keeps its spelling as text.
+    const isSpelled = /\|\||SET name/.test(text) && /created|took|TIMESTAMPTZ/.test(text);
+    if (!isSpelled || expected === 'refused') expect.soft(actual, text).toEqual(expected);
+    if (!text.startsWith('SELECT')) await fill();
+  }
+  expect(Math.min(counts.wrong, counts.answered)).toBeGreaterThan(STATEMENTS / 2);
+  expect(counts.refusedAlone).toBeLessThan(counts.answered / 3);
 });
 
 /** The statement that shows the result of an example in the table of differences. */

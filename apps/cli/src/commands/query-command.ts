@@ -5,7 +5,6 @@ import {
   type Client,
   Consistency,
   HoldfastError,
-  listResultColumns,
   StatementError,
   type StatementPage,
   type StatementRunner,
@@ -256,7 +255,7 @@ class StatementPrinter {
         flush();
         return await this.#awaitOutput(undefined, true);
       }
-      if (cursor === undefined) documents?.declare(listResultColumns(text));
+      if (cursor === undefined) documents?.declare(page.columns?.map(({ name }) => name) ?? []);
       rows += page.rows.length;
       if (documents === undefined) this.#rows(page.rows, table);
       else this.#add(page, documents);

@@ -94,11 +94,18 @@ export class SlowQueryLog implements StatementRunner {
   }
 
   /** Plans one statement at a time, so that the log adds little to a cluster that is already slow. Planning runs the subqueries. */
-  async #explain({ text, parameters, tenant, permit }: StatementRequest): Promise<void> {
+  async #explain({ text, parameters, parameterTypes, tenant, permit }: StatementRequest): Promise<void> {
     if (this.#isExplaining) return;
     this.#isExplaining = true;
     try {
-      const request = { text: `EXPLAIN ${text}`, parameters, tenant, permit, deadlineMs: EXPLAIN_MS_MAX };
+      const request = {
+        text: `EXPLAIN ${text}`,
+        parameters,
+        parameterTypes,
+        tenant,
+        permit,
+        deadlineMs: EXPLAIN_MS_MAX,
+      };
       const { plan } = await this.#statements.page(request);
       const query = this.#queries.get(text);
       if (query !== undefined && plan !== undefined && JSON.stringify(plan).length <= PLAN_CHARS_MAX)

@@ -78,6 +78,7 @@ export {
   transferable,
   type Transferable,
 } from './ownership.ts';
+export { nearestName } from './nearest-name.ts';
 export { PeriodicTask } from './periodic-task.ts';
 export { Prng, type Random, randomChance, randomFraction, randomInteger, randomPick } from './random.ts';
 export { SHA256_BYTES, sha256Over } from './sha256.ts';

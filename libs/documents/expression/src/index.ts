@@ -69,6 +69,8 @@ export {
   type Step,
   UNNEST_VARIABLES,
   UnnestVariable,
+  VALUE_TYPES,
+  type ValueType,
   withoutTimeCast,
 } from './program/expression.ts';
 export {
@@ -105,6 +107,7 @@ export { isArray, listElements, visitElements } from './value/elements.ts';
 export { ExactSum } from './value/exact-sum.ts';
 export { CAST_TARGETS, type CastType, FUNCTIONS } from './value/functions.ts';
 export { bytesToGroupKey, GroupKeyMap, toGroupKey } from './value/group-key.ts';
+export { INTERVAL_CHAR_STEPS, parseCalendarInterval, parseInterval } from './value/interval.ts';
 export { LikePattern, PATTERN_CHARS_MAX } from './value/like.ts';
 export { Pacer, type Pacing, RequestPacing, TURN_STEPS } from './value/pacer.ts';
 export { callFunction } from './value/scalar-function.ts';

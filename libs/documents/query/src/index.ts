@@ -10,7 +10,13 @@ export {
   toConditionError,
 } from './bind/field-condition.ts';
 export { toWrittenPath } from './bind/format-expression.ts';
-export { affectsBinding, toKeyspaceSchema } from './bind/keyspace-schema.ts';
+export {
+  PARAMETER_TYPES,
+  type Parameters as StatementParameters,
+  type ParameterType,
+} from './bind/bindings.ts';
+export type { ResultColumn } from './bind/result-columns.ts';
+export { affectsBinding, forStoredDefinitions, toKeyspaceSchema } from './bind/keyspace-schema.ts';
 export {
   type KeyspaceSchema,
   NO_SCHEMA,
@@ -63,7 +69,6 @@ export { LANGUAGE_WORDS } from './language/language-words.ts';
 export { listKeyspaceNames } from './language/keyspace-names.ts';
 export { classifyStatement, isUpdateOrDelete, parseQuery } from './language/parse-query.ts';
 export { QueryError } from './language/query-error.ts';
-export { listResultColumns } from './language/result-columns.ts';
 export { QUERY_CHARS_MAX, TEXT_STEPS, TokenStream } from './language/token-stream.ts';
 export { type Token, tokenize } from './language/token.ts';
 export { PAGE_READS_MAX } from './coordinator/read-meter.ts';

@@ -12,6 +12,9 @@ import {
 } from '@holdfast/io';
 import type { Operation, OpResult, RangePart, Transport } from '@holdfast/transport';
 import { HoldfastError, OpKind } from '@holdfast/wire';
+import { createDefinition } from '@holdfast/schema';
+import { toKeyspaceSchema } from '../src/bind/keyspace-schema.ts';
+import type { KeyspaceSchema } from '../src/bind/schema-catalog.ts';
 import { QueryCoordinator } from '../src/coordinator/query-coordinator.ts';
 import type { StatementPage, StatementRequest } from '../src/coordinator/statement.ts';
 import { AccessGoneError, SelectRunner } from '../src/execute/page.ts';
@@ -30,6 +33,8 @@ export interface MemoryKeyspace {
   readonly splits?: readonly string[];
   /** The revision that the clock of its leaders has reached. Default: 1. */
   readonly latest?: number;
+  /** A JSON Schema. */
+  readonly schema?: object;
 }
 
 /** The real coordinator over ranges in memory, whose rows are the same at every revision. Time passes only while they answer. */
@@ -82,7 +87,7 @@ export class MemoryCluster {
       },
     };
     this.#coordinator = new QueryCoordinator(transport as Transport, clock as unknown as Clock, {
-      schemas: { get: ({ keyspace }) => findSchema(keyspace), forget: () => undefined },
+      schemas: { get: ({ keyspace }) => this.#findSchema(String(keyspace)), forget: () => undefined },
     });
   }
 
@@ -104,6 +109,13 @@ export class MemoryCluster {
       ({ cursor } = page);
     } while (cursor !== undefined);
     return rows;
+  }
+
+  #findSchema(keyspace: string): KeyspaceSchema {
+    const { schema } = this.keyspaces.get(keyspace) ?? {};
+    return schema === undefined
+      ? findSchema(keyspace)
+      : toKeyspaceSchema(createDefinition(JSON.stringify(schema)));
   }
 
   #parts(keyspace: string, start: Uint8Array, end: Uint8Array): readonly RangePart[] {

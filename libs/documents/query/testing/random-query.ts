@@ -1,15 +1,9 @@
 import { type Prng, randomChance, randomInteger, randomPick } from '@holdfast/io';
 
 const FIELDS = ['a', 'b', 'c', 'd.x', 'tags'];
+const TEXT_EXPRESSIONS = ['LOWER(a)', 'CASEFOLD(b)', 'LOWER(TRIM(a))'];
 /** What an index can compute. */
-export const EXPRESSIONS = [
-  'LOWER(a)',
-  'CASEFOLD(b)',
-  'LOWER(TRIM(a))',
-  'items[*].x',
-  'items[*].tags[*]',
-  'tags[*]',
-];
+export const EXPRESSIONS = [...TEXT_EXPRESSIONS, 'items[*].x', 'items[*].tags[*]', 'tags[*]'];
 const VALUES: readonly unknown[] = [
   null,
   true,
@@ -139,8 +133,24 @@ export function randomExpressionCondition(random: Prng): string {
         quantified('u', 'i.tags', randomCondition(random, 2, ['u', 'u', 'i.x'])),
       );
     default:
-      return randomCondition(random, 2, EXPRESSIONS);
+      return randomChance(random, 0.5)
+        ? randomTextCondition(random)
+        : `(${randomTextCondition(random)} ${randomPick(random, ['AND', 'OR'])} ${randomTextCondition(random)})`;
   }
+}
+
+/** The results of these functions are text, so only text can be compared with them. */
+function randomTextCondition(random: Prng): string {
+  const text = (): string => `'${randomPick(random, ['', 'a', 'ab', 'b', '1', 'é', `${'z'.repeat(600)}2`])}'`;
+  const test = randomPick(random, [
+    `IS ${randomPick(random, ['NULL', 'NOT NULL', 'MISSING', 'NOT MISSING'])}`,
+    `${randomPick(random, ['IN', 'NOT IN'])} (${text()}, ${text()})`,
+    `LIKE '${randomPick(random, ['a%', '%b', '_', '%', 'ab', 'é%'])}'`,
+    `BETWEEN ${text()} AND ${text()}`,
+    `${randomPick(random, ['=', '<', '>='])} ${randomPick(random, FIELDS)}`,
+    `${randomPick(random, ['=', '<>', '<', '<=', '>', '>='])} ${text()}`,
+  ]);
+  return `${randomChance(random, 0.15) ? 'NOT ' : ''}${randomPick(random, TEXT_EXPRESSIONS)} ${test}`;
 }
 
 export function randomOrder(random: Prng): string {

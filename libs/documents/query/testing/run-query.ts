@@ -41,7 +41,10 @@ export function makeRow(key: string | Uint8Array, document: unknown, revision = 
 const DECLARED = ['at', 'due', 'day', 'days[*]', 'items[*].at', 'items[0].at'];
 export const TYPED_SCHEMA: KeyspaceSchema = {
   ...NO_SCHEMA,
-  isTime: (steps) => DECLARED.includes(formatPath(steps)),
+  findType: (steps) => {
+    const path = formatPath(steps);
+    return DECLARED.includes(path) ? 'time' : DECLARED.includes(`${path}[*]`) ? 'time[]' : undefined;
+  },
 };
 
 export function findSchema(keyspace: unknown): KeyspaceSchema {

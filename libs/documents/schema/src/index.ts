@@ -1,7 +1,7 @@
 export { createDefinition, SCHEMA_BYTES_MAX, type SchemaDefinition } from './definition.ts';
 export { KEYWORDS } from './compile.ts';
 export { FORMATS } from './formats.ts';
-export { JsonType } from './schema-node.ts';
+export { ANY_TYPE, JsonType } from './schema-node.ts';
 export { SchemaError } from './schema-error.ts';
 export { Schema, type Verdict, type Violation } from './schema.ts';
 export {

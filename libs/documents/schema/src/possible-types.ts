@@ -1,5 +1,4 @@
 import { encodeUtf8 } from '@holdfast/io';
-import { FORMATS } from './formats.ts';
 import { Meter, VALIDATION_STEPS_MAX } from './meter.ts';
 import { ANY_TYPE, JsonType, type SchemaNode } from './schema-node.ts';
 
@@ -13,25 +12,22 @@ export type PathStep = string | number | true;
  * The {@link JsonType}s that the value at a path can have in a valid document; 0: it cannot exist. The answer may have types
  * that other keywords exclude, but never lacks one. The work is bounded.
  *
- * @param otherThan checked formats: strings that must have one of them are left out
+ * @param otherThan formats: the strings that have one of them are left out, or for `decimal` the numbers
  */
 export function findPossibleTypes(
   root: SchemaNode,
   path: readonly PathStep[],
   otherThan: readonly string[],
 ): number {
-  const meter = new Meter();
-  meter.charge(VALIDATION_STEPS_MAX - PATH_STEPS);
+  const meter = createPathMeter();
   const known = path.map(() => new Map<SchemaNode, number>()).concat(new Map());
   const find = (node: SchemaNode, depth: number): number => {
     meter.charge(1);
     let types = known[depth].get(node);
     if (types !== undefined) return types;
     types = node.values.reduce((all, values) => all & values.types, node.types);
-    if (
-      otherThan.some((format) => node.patterns.some(({ pattern }) => pattern.source === FORMATS.get(format)))
-    )
-      types &= ~JsonType.string;
+    if (node.format !== undefined && otherThan.includes(node.format))
+      types &= ~(node.format === 'decimal' ? JsonType.number : JsonType.string);
     if (depth < path.length) {
       const step = path[depth];
       const inChild = (child: SchemaNode | undefined): number => (child ? find(child, depth + 1) : ANY_TYPE);
@@ -55,8 +51,15 @@ export function findPossibleTypes(
   }
 }
 
+/** Limits the work for one path. */
+export function createPathMeter(): Meter {
+  const meter = new Meter();
+  meter.charge(VALIDATION_STEPS_MAX - PATH_STEPS);
+  return meter;
+}
+
 /** The schemas that all apply to a member. */
-function listMemberSchemas(
+export function listMemberSchemas(
   node: SchemaNode,
   name: string,
   meter: Meter,
@@ -74,7 +77,7 @@ function listMemberSchemas(
 }
 
 /** The schemas of which one applies to an element. */
-function listElementSchemas(
+export function listElementSchemas(
   { array }: SchemaNode,
   index: number | true,
 ): readonly (SchemaNode | undefined)[] {

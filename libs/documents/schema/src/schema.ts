@@ -4,9 +4,10 @@ import { declaresDecimal, type PointerToken } from './decimal-fields.ts';
 import { compileDefinition, type SchemaDefinition } from './definition.ts';
 import { findName, findPointer, findRepeatedName, toSegment } from './json-text.ts';
 import { findRowKey, type KeySchema } from './key-rule.ts';
+import { listOtherNames } from './listed-names.ts';
 import { LimitError, Meter, VALIDATION_STEPS_MAX } from './meter.ts';
 import { declaresMember, findPossibleTypes, type PathStep } from './possible-types.ts';
-import { ANY_TYPE, JsonType, type SchemaNode } from './schema-node.ts';
+import type { SchemaNode } from './schema-node.ts';
 import { Validation } from './validation.ts';
 
 /** The first place at which a document breaks its schema. It has no values of the document. */
@@ -86,18 +87,15 @@ export class Schema {
    * The `JsonType`s that the value at a path can have in a valid document; 0 if it cannot exist.
    *
    * @param path names of members, indexes of elements, and `true` for any element
-   * @param otherThan checked formats, such as `date-time`: strings that must have one of them are left out
+   * @param otherThan formats, such as `date-time`: the values that have one of them are left out
    */
   findTypes(path: readonly PathStep[], ...otherThan: readonly string[]): number {
     return findPossibleTypes(this.#root, path, otherThan);
   }
 
-  /** Whether the value at a path is declared as a `date` or a `date-time`. Null can be an alternative, but no other type or string. */
-  isTime(path: readonly PathStep[]): boolean {
-    const types = this.findTypes(path);
-    // `format` without `type` declares a time too, although it lets other types pass.
-    if (types !== ANY_TYPE && (types & ~JsonType.null) !== JsonType.string) return false;
-    return (this.findTypes(path, 'date', 'date-time') & JsonType.string) === 0;
+  /** See {@link listOtherNames}. */
+  listOtherNames(path: readonly PathStep[], name: string): readonly string[] | undefined {
+    return listOtherNames(this.#root, path, name);
   }
 
   /** Whether it names this member of the document. */

@@ -4,7 +4,6 @@ export { returnFreePagesAbove } from './memory/free-pages.ts';
 export { releaseMemoryAfterStart, releaseMemoryWhenIdle } from './memory/idle-memory.ts';
 export type { Rotation } from './memory/idle-schedule.ts';
 export { type LogSettings, logSettings } from './settings/log-settings.ts';
-export { nearestName } from './settings/nearest-name.ts';
 export { type CertificateExpiry, CertificateFiles } from './settings/certificate-files.ts';
 export {
   expiresSoon,

@@ -220,15 +220,15 @@ export class Coordinator implements Coordination {
     }));
   }
 
-  /** For a change of a schema: the name of a feed whose condition would mean something else with these types. */
-  async findRetypedFeed(
+  /** For a change of a schema: the names of the feeds whose conditions would mean something else with these types. */
+  async listRetypedFeeds(
     keyspace: string,
     types: FieldTypes,
     { deadlineMs, signal }: CallOptions,
-  ): Promise<string | undefined> {
-    if (!(await this.#keyspaces.hasCompanion(keyspace, { deadlineMs, signal }))) return undefined;
+  ): Promise<readonly string[]> {
+    if (!(await this.#keyspaces.hasCompanion(keyspace, { deadlineMs, signal }))) return [];
     return this.#run([{ keyspace }], { deadlineMs, signal }, (call) =>
-      this.#feeds.findRetyped(keyspace, types, call),
+      this.#feeds.listRetyped(keyspace, types, call),
     );
   }
 

@@ -14,6 +14,7 @@ from ._http import REFUSAL_STATUSES, ExchangeError, HttpResponse
 from ._options import Fence, Key
 from ._results import Item, Written
 from ._shapes import PROBLEM, has_shape
+from ._sql_types import encode_parameters
 from ._updates import Patch
 
 T = TypeVar("T")
@@ -173,7 +174,10 @@ def key_request(method: str, keyspace: str, key: Key, options: dict[str, Any], a
         request.headers["holdfast-return-existed"] = "true"
     request.query |= present(where=options.get("where"))
     if "parameters" in options:
-        request.query["parameters"] = encode_json(options["parameters"]).decode()
+        members = encode_parameters(options["parameters"])
+        request.query["parameters"] = encode_json(members["parameters"]).decode()
+        if "parameter_types" in members:
+            request.query["parameter_types"] = ",".join(members["parameter_types"])
     expiry = expiry_members(options)
     if "keep_ttl" in expiry:
         request.headers["holdfast-ttl"] = "keep"

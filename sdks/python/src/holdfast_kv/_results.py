@@ -96,6 +96,18 @@ class ConcurrentValues(Generic[T]):
 
 
 @dataclass(frozen=True)
+class Column:
+    """A column of a result. Its type is one such as `time`, `decimal` or `text[]`, or else `unknown`."""
+
+    name: str
+    type: str
+
+
+def list_columns(result: dict[str, Any]) -> list[Column]:
+    return [Column(column["name"], column["type"]) for column in result.get("columns", [])]
+
+
+@dataclass(frozen=True)
 class QueryPage(Generic[T]):
     """A part of the rows of a query. `cursor` is None on the last page, which can be empty."""
 
@@ -199,9 +211,11 @@ class Changes:
     through: str | None = None
     failures: list[RowFailure] = field(default_factory=list)
     rows: list[dict[str, Any]] = field(default_factory=list)
+    columns: list[Column] = field(default_factory=list, compare=False)
 
     def _add(self, page: dict[str, Any]) -> None:
         self.rows += page["rows"]
+        self.columns = list_columns(page)
         if (changes := page.get("changes")) is None:
             return
         self.changed += changes["changed"]
@@ -218,6 +232,7 @@ class StatementResult:
     rows: list[dict[str, Any]]
     changed: int
     warnings: list[str]
+    columns: list[Column] = field(default_factory=list, compare=False)
 
 
 @dataclass(frozen=True)

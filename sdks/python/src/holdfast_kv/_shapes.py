@@ -20,8 +20,14 @@ COMMITTED = REVISION | {"succeeded": bool, "failed_check?": int, "results": [dic
 _CONFLICT: Shape = {"index": str, "keyspace": str}
 _FAILURE: Shape = {"conflict?": _CONFLICT}
 _CHANGES: Shape = {"changed": int, "failed": int, "atomic": bool, "failures": [_FAILURE], "through?": str}
-RESULT = REVISION | {"rows": [dict], "cursor?": str, "warnings?": [str], "changes?": _CHANGES}
-LIST_RESULT = REVISION | {"results": [{"rows": [dict], "warnings?": [str], "changes?": _CHANGES}]}
+_ROWS: Shape = {
+    "rows": [dict],
+    "columns?": [{"name": str, "type": str}],
+    "warnings?": [str],
+    "changes?": _CHANGES,
+}
+RESULT = REVISION | _ROWS | {"cursor?": str}
+LIST_RESULT = REVISION | {"results": [_ROWS]}
 _WRITE: Shape = {"op": str, "keyspace": str, "key_base64url": str}
 _EFFECTS: Shape = {"reads?": str, "scope": str, "writes": [_WRITE], "needs_all_writes?": bool}
 TRANSACTION_RESULT = RESULT | {"transaction": _EFFECTS}

@@ -59,6 +59,7 @@ export const whereSchema = {
     .optional()
     .describe('The key has a value for which this condition, in the language of `WHERE`, is true.'),
   parameters: statementSchema.shape.parameters,
+  parameter_types: statementSchema.shape.parameter_types,
 };
 
 const existedSchema = {
@@ -158,7 +159,7 @@ export function toOperation(request: z.output<typeof operationSchema>): BatchOpe
         key,
         ...toWritten(request),
         lease: request.lease,
-        where: toFieldCondition(keyspace, request.where, request.parameters),
+        where: toFieldCondition(keyspace, request),
         returnExisted: request.return_existed,
         fence: request.fence && toFence(request.fence, keyspace),
         ...toCondition(request),
@@ -168,7 +169,7 @@ export function toOperation(request: z.output<typeof operationSchema>): BatchOpe
         kind: OpKind.delete,
         keyspace,
         key,
-        where: toFieldCondition(keyspace, request.where, request.parameters),
+        where: toFieldCondition(keyspace, request),
         returnExisted: request.return_existed,
         fence: request.fence && toFence(request.fence, keyspace),
         ...toCondition(request),

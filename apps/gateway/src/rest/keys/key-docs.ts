@@ -77,6 +77,12 @@ export const FIELD_CONDITION = [
     { ...text, minLength: 1 },
   ),
   parameter('query', 'parameters', 'A JSON array with the values of `$1`, `$2` … in `where`.', text),
+  parameter(
+    'query',
+    'parameter_types',
+    'Their types, separated by commas: `json`, `time` or `duration`.',
+    text,
+  ),
 ];
 export const PUT_PATCH = parameter(
   'query',

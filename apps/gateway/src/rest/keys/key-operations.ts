@@ -8,6 +8,7 @@ import type {
   OperationTrace,
   PutOperation,
 } from '@holdfast/client';
+import { PARAMETER_TYPES } from '@holdfast/client';
 import { EMPTY_BYTES, utf8, encodeInt64 } from '@holdfast/io';
 import { findJsonProblem, RawJson } from '@holdfast/json';
 import { CONTENT_TYPE_BYTES_MAX, HoldfastError, KEEP_TTL, OpKind, toPutFlags } from '@holdfast/wire';
@@ -36,6 +37,7 @@ export interface KeyQuery extends ReadQuery {
   readonly where?: string | readonly string[];
   readonly parameters?: string | readonly string[];
   readonly patch?: string | readonly string[];
+  readonly parameter_types?: string | readonly string[];
   readonly create?: string | readonly string[];
   readonly return?: string | readonly string[];
 }
@@ -162,11 +164,12 @@ function parseCondition(keyspace: string, query: KeyQuery): Uint8Array | undefin
   const problem = parameters === undefined ? undefined : findJsonProblem(utf8(parameters));
   if (problem !== undefined)
     throw new HoldfastError('HF_BAD_REQUEST', { detail: `parameters is not a JSON array: ${problem}` });
-  return toFieldCondition(
-    keyspace,
-    single(query.where, 'where'),
-    parameters === undefined ? undefined : new RawJson(parameters),
-  );
+  const types = single(query.parameter_types, 'parameter_types')?.split(',');
+  return toFieldCondition(keyspace, {
+    where: single(query.where, 'where'),
+    parameters: parameters === undefined ? undefined : new RawJson(parameters),
+    parameter_types: types?.map((type) => parseChoice(type, 'parameter_types', PARAMETER_TYPES) ?? 'json'),
+  });
 }
 
 /** `DELETE`. @throws HoldfastError when the request is invalid. */

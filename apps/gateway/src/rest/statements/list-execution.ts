@@ -27,7 +27,7 @@ import { formatEffects, readTransactionState, transactionStateSchema } from './s
 
 const countSchema = z.int().min(0);
 const listedSchema = statementSchema
-  .pick({ query: true, parameters: true })
+  .pick({ query: true, parameters: true, parameter_types: true })
   .extend({
     expect: z
       .union([
@@ -87,8 +87,15 @@ export async function executeList(
   const exchange = getRequestContext(request);
   const { client } = exchange;
   const statements = body.statements.map(({ expect, ...statement }, i) => {
-    const { text, parameters } = atPlace(`statements.${i}`, () => toStatementRequest(statement));
-    return { text, parameters, expect: typeof expect === 'number' ? { min: expect, max: expect } : expect };
+    const { text, parameters, parameterTypes } = atPlace(`statements.${i}`, () =>
+      toStatementRequest(statement),
+    );
+    return {
+      text,
+      parameters,
+      parameterTypes,
+      expect: typeof expect === 'number' ? { min: expect, max: expect } : expect,
+    };
   });
   const enqueue: ListRequest['enqueue'] = (body.enqueue ?? []).map((message) => fromJsonForm(message));
   const revision = readLevel(request.query as ReadQuery, undefined).revision || undefined;

@@ -3,6 +3,11 @@ import { type Json, ref } from '@holdfast/http/openapi';
 const RESULT_MEMBERS: Readonly<Record<string, Json>> = {
   rows: { type: 'array', items: { type: 'object', additionalProperties: true } },
   count: { type: 'integer', description: 'Rows of this page.' },
+  columns: {
+    type: 'array',
+    items: ref('ResultColumn'),
+    description: 'Those of a SELECT or of RETURNING, in their order.',
+  },
   revision: {
     type: 'integer',
     description:
@@ -101,6 +106,18 @@ export const STATEMENT_SCHEMAS: Readonly<Record<string, Json>> = {
       estimatedRows: { type: 'integer' },
       actual: { type: 'object', additionalProperties: { type: 'number' } },
       from: { type: 'array', items: ref('PlanStep') },
+    },
+  },
+  ResultColumn: {
+    type: 'object',
+    required: ['name', 'type'],
+    properties: {
+      name: { type: 'string', description: 'A row lacks this member if its value is missing.' },
+      type: {
+        type: 'string',
+        description:
+          '`text`, `number`, `decimal`, `boolean`, `time`, `duration`, `array`, `object`, one of those with `[]` for an array of them, or `unknown`. A duration is a number of milliseconds, or a string of ISO 8601.',
+      },
     },
   },
   QueryResult: { type: 'object', required: ['rows', 'count', 'revision'], properties: RESULT_MEMBERS },

@@ -111,10 +111,19 @@ export class StatementExecution {
   }
 
   /** The members of a response other than its rows, without braces. */
-  #formatMembers({ revision, cursor, plan, changes, warnings, transaction: effects }: StatementPage): string {
+  #formatMembers({
+    revision,
+    columns,
+    cursor,
+    plan,
+    changes,
+    warnings,
+    transaction: effects,
+  }: StatementPage): string {
     const { cursors, reads } = this.#parts;
     const transaction = effects && formatEffects(effects, reads);
     return JSON.stringify({
+      columns,
       revision,
       cursor: cursors.seal(cursor),
       plan,

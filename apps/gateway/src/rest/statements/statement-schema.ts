@@ -1,7 +1,9 @@
 import {
+  PARAMETER_TYPES,
   STATEMENT_CHARS_MAX,
   STATEMENT_PARAMETERS_MAX,
   STATEMENT_ROWS_MAX,
+  type StatementParameters,
   type StatementRequest,
 } from '@holdfast/client';
 import { decodeUtf8, utf8 } from '@holdfast/io';
@@ -23,6 +25,13 @@ export const statementSchema = z.strictObject({
     .optional()
     .describe('An array with the values of `$1`, `$2` …: any JSON.')
     .meta({ type: 'array', items: {}, maxItems: STATEMENT_PARAMETERS_MAX }),
+  parameter_types: z
+    .array(z.enum(PARAMETER_TYPES))
+    .max(STATEMENT_PARAMETERS_MAX)
+    .optional()
+    .describe(
+      'The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, or an array of them.',
+    ),
   cursor: z
     .string()
     .max(1_000_000)
@@ -43,26 +52,28 @@ export const statementSchema = z.strictObject({
 });
 
 /** Converts the body for the client. @throws HoldfastError HF_BAD_REQUEST, HF_BATCH_TOO_LARGE */
-export function toStatementRequest({
-  query,
-  parameters,
-  cursor,
-  limit,
-  atomic,
-}: z.output<typeof statementSchema>): Pick<
-  StatementRequest,
-  'text' | 'parameters' | 'cursor' | 'rowsMax' | 'atomic'
-> {
+export function toStatementRequest(
+  body: z.output<typeof statementSchema>,
+): Pick<StatementRequest, 'text' | keyof StatementParameters | 'cursor' | 'rowsMax' | 'atomic'> {
+  const { query, parameters, cursor, limit, atomic } = body;
   // The body can be larger, for the pending writes of a transaction.
   if (Buffer.byteLength(query) + Buffer.byteLength(parameters?.text ?? '') > STATEMENT_BODY_BYTES_MAX) {
     const detail = `the limit of a statement with its parameters is ${STATEMENT_BODY_BYTES_MAX} bytes`;
     throw new HoldfastError('HF_BATCH_TOO_LARGE', { detail });
   }
-  return { text: query, parameters: parameterTexts(parameters), cursor, rowsMax: limit, atomic };
+  return { text: query, ...readParameters(body), cursor, rowsMax: limit, atomic };
+}
+
+/** The members of a request for `$1`, `$2` … */
+export type GivenParameters = Pick<z.output<typeof statementSchema>, 'parameters' | 'parameter_types'>;
+
+/** @throws HoldfastError HF_BAD_REQUEST */
+export function readParameters(given: GivenParameters): StatementParameters {
+  return { parameters: parameterTexts(given.parameters), parameterTypes: given.parameter_types };
 }
 
 /** The original texts of the elements of an array. */
-export function parameterTexts(array: RawJson | undefined): readonly string[] {
+function parameterTexts(array: RawJson | undefined): readonly string[] {
   if (array === undefined) return [];
   const bytes = utf8(array.text);
   if (bytes[0] !== Char.openArray) {

@@ -267,7 +267,7 @@ function toChecks(check: Check, reads: SealedReads | undefined): readonly (Reque
 function toCheck(check: Check): RequestedCheck & Placed {
   const { keyspace, revision, exists, value, text, base64 } = check;
   const comparesValue = value !== undefined || text !== undefined || base64 !== undefined;
-  const where = toFieldCondition(keyspace, check.where, check.parameters);
+  const where = toFieldCondition(keyspace, check);
   const given = [revision !== undefined, exists !== undefined, where !== undefined, comparesValue].filter(
     Boolean,
   ).length;

@@ -1,6 +1,5 @@
 import { checkPatch, encodeFieldCondition, type OpResult } from '@holdfast/client';
 import { keyText, utf8 } from '@holdfast/io';
-import type { RawJson } from '@holdfast/json';
 import {
   badRequest,
   HoldfastError,
@@ -9,7 +8,7 @@ import {
   type PatchSettings,
   toPatchFlags,
 } from '@holdfast/wire';
-import { parameterTexts } from '../statements/statement-schema.ts';
+import { type GivenParameters, readParameters } from '../statements/statement-schema.ts';
 import { valueMembers } from './json-value.ts';
 import { lifetimeMember } from './lifetime.ts';
 
@@ -43,11 +42,10 @@ export function returnedMembers(
  */
 export function toFieldCondition(
   keyspace: string,
-  where: string | undefined,
-  parameters: RawJson | undefined,
+  given: GivenParameters & { readonly where?: string | undefined },
 ): Uint8Array | undefined {
-  if (where !== undefined)
-    return encodeFieldCondition({ text: where, parameters: parameterTexts(parameters) }, keyspace);
+  const { where, parameters = given.parameter_types } = given;
+  if (where !== undefined) return encodeFieldCondition({ text: where, ...readParameters(given) }, keyspace);
   if (parameters === undefined) return undefined;
   throw new HoldfastError('HF_BAD_REQUEST', {
     detail: 'parameters belong to a condition, but where is missing',

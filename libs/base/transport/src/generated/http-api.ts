@@ -281,12 +281,21 @@ export type PlanStep = {
     readonly from?: ReadonlyArray<PlanStep> | undefined;
 };
 
+export type ResultColumn = {
+    /** A row lacks this member if its value is missing. */
+    readonly name: string;
+    /** `text`, `number`, `decimal`, `boolean`, `time`, `duration`, `array`, `object`, one of those with `[]` for an array of them, or `unknown`. A duration is a number of milliseconds, or a string of ISO 8601. */
+    readonly type: string;
+};
+
 export type QueryResult = {
     readonly rows: ReadonlyArray<{
         [key: string]: unknown;
     }>;
     /** Rows of this page. */
     readonly count: number;
+    /** Those of a SELECT or of RETURNING, in their order. */
+    readonly columns?: ReadonlyArray<ResultColumn> | undefined;
     /** All pages show the keyspaces as they were at this revision; 0 if the statement reads none. After a change: the revision of its writes. */
     readonly revision: number;
     /** For the next page or batch; absent on the last one, and after a row has failed. */
@@ -338,6 +347,8 @@ export type ListedResult = {
     }>;
     /** Rows of this page. */
     readonly count: number;
+    /** Those of a SELECT or of RETURNING, in their order. */
+    readonly columns?: ReadonlyArray<ResultColumn> | undefined;
     /** All pages show the keyspaces as they were at this revision; 0 if the statement reads none. After a change: the revision of its writes. */
     readonly revision?: number | undefined;
     /** For the next page or batch; absent on the last one, and after a row has failed. */
@@ -805,6 +816,8 @@ export type PutKeyQuery = {
     readonly where?: string | undefined;
     /** A JSON array with the values of `$1`, `$2` … in `where`. */
     readonly parameters?: string | undefined;
+    /** Their types, separated by commas: `json`, `time` or `duration`. */
+    readonly parameter_types?: string | undefined;
     /** The body is a JSON Patch. Its result for the stored document, or for an empty object, is put with the type of the request. */
     readonly patch?: boolean | undefined;
     /** Time to live. Whole seconds, a number with a unit (ms, s, m, h, d), `never`, or `keep` for the expiry that the key has. Default: that of the keyspace. */
@@ -825,6 +838,8 @@ export type PatchKeyQuery = {
     readonly where?: string | undefined;
     /** A JSON array with the values of `$1`, `$2` … in `where`. */
     readonly parameters?: string | undefined;
+    /** Their types, separated by commas: `json`, `time` or `duration`. */
+    readonly parameter_types?: string | undefined;
     /** Patch a key without a value as if it had an empty object. */
     readonly create?: boolean | undefined;
     /** Return the document after the patch, or the one before it. */
@@ -854,6 +869,8 @@ export type DeleteKeyQuery = {
     readonly where?: string | undefined;
     /** A JSON array with the values of `$1`, `$2` … in `where`. */
     readonly parameters?: string | undefined;
+    /** Their types, separated by commas: `json`, `time` or `duration`. */
+    readonly parameter_types?: string | undefined;
     /** In a leaderless keyspace: how many replicas must have the write on disk. Default: the level of the keyspace. */
     readonly consistency?: 'one' | 'quorum' | 'all' | undefined;
 };
@@ -1023,6 +1040,8 @@ export type ExecuteBatchBody = {
         readonly where?: string | undefined;
         /** An array with the values of `$1`, `$2` …: any JSON. */
         readonly parameters?: ReadonlyArray<unknown> | undefined;
+        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, or an array of them. */
+        readonly parameter_types?: ReadonlyArray<'json' | 'time' | 'duration'> | undefined;
         /** The result has `existed`. Costs a read. */
         readonly return_existed?: true | undefined;
     } | {
@@ -1060,6 +1079,8 @@ export type ExecuteBatchBody = {
         readonly where?: string | undefined;
         /** An array with the values of `$1`, `$2` …: any JSON. */
         readonly parameters?: ReadonlyArray<unknown> | undefined;
+        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, or an array of them. */
+        readonly parameter_types?: ReadonlyArray<'json' | 'time' | 'duration'> | undefined;
         /** The result has `existed`. Costs a read. */
         readonly return_existed?: true | undefined;
     } | {
@@ -1147,6 +1168,8 @@ export type ExecuteBatchBody = {
         readonly where?: string | undefined;
         /** An array with the values of `$1`, `$2` …: any JSON. */
         readonly parameters?: ReadonlyArray<unknown> | undefined;
+        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, or an array of them. */
+        readonly parameter_types?: ReadonlyArray<'json' | 'time' | 'duration'> | undefined;
         /** The result has `existed`. Costs a read. */
         readonly return_existed?: true | undefined;
     } | {
@@ -1197,6 +1220,8 @@ export type ExecuteBatchBody = {
         readonly where?: string | undefined;
         /** An array with the values of `$1`, `$2` …: any JSON. */
         readonly parameters?: ReadonlyArray<unknown> | undefined;
+        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, or an array of them. */
+        readonly parameter_types?: ReadonlyArray<'json' | 'time' | 'duration'> | undefined;
         /** The result has `existed`. Costs a read. */
         readonly return_existed?: true | undefined;
     }>;
@@ -1260,6 +1285,8 @@ export type ExecuteTransactionBody = {
         readonly where?: string | undefined;
         /** An array with the values of `$1`, `$2` …: any JSON. */
         readonly parameters?: ReadonlyArray<unknown> | undefined;
+        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, or an array of them. */
+        readonly parameter_types?: ReadonlyArray<'json' | 'time' | 'duration'> | undefined;
         /** In place of a key: `transaction.reads` of a statement, which would still have the same result. */
         readonly reads?: string | undefined;
     }> | undefined;
@@ -1374,6 +1401,8 @@ export type QueryBody = {
     readonly query: string;
     /** An array with the values of `$1`, `$2` …: any JSON. */
     readonly parameters?: ReadonlyArray<unknown> | undefined;
+    /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, or an array of them. */
+    readonly parameter_types?: ReadonlyArray<'json' | 'time' | 'duration'> | undefined;
     /** `cursor` of the page before, with the same statement and parameters. */
     readonly cursor?: string | undefined;
     /** Rows of one page. A batch of an UPDATE or DELETE has at most 500. From 1 to 1,000. */
@@ -1421,6 +1450,8 @@ export type ExecuteStatementsBody = {
         readonly query: string;
         /** An array with the values of `$1`, `$2` …: any JSON. */
         readonly parameters?: ReadonlyArray<unknown> | undefined;
+        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, or an array of them. */
+        readonly parameter_types?: ReadonlyArray<'json' | 'time' | 'duration'> | undefined;
         /** How many rows the statement must change, or for a SELECT, return: a number, or inclusive bounds. Otherwise nothing is applied. */
         readonly expect?: number | {
             readonly min?: number | undefined;

@@ -5,7 +5,7 @@ import { encodeFieldCondition } from '@holdfast/query';
 import type { RequestedStep } from '@holdfast/transport';
 import { badRequest, toPatchFlags } from '@holdfast/wire';
 import type { FieldCondition, PatchStepOptions } from './options.ts';
-import { encodeParameter } from './query/query.ts';
+import { encodeParameters } from './query/parameters.ts';
 
 /**
  * A merge patch (RFC 7396) for documents of the type `T`. Objects are merged, `null` removes an optional member, and every other
@@ -82,5 +82,5 @@ export function encodePatch(
 /** @throws HoldfastError `HF_QUERY_INVALID`, `HF_QUERY_TOO_LARGE`, `HF_BAD_REQUEST` */
 export function encodeCondition(where: FieldCondition, keyspace: string): Uint8Array {
   const { text, parameters } = typeof where === 'string' ? { text: where, parameters: [] } : where;
-  return encodeFieldCondition({ text, parameters: parameters.map(encodeParameter) }, keyspace);
+  return encodeFieldCondition({ text, ...encodeParameters(parameters) }, keyspace);
 }

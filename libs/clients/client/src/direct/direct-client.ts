@@ -98,7 +98,7 @@ export class DirectClient extends Client {
     const indexAdmin = new IndexAdmin(transport, keyspaceAdmin);
     const schemaAdmin = new SchemaAdmin(transport, keyspaceAdmin, {
       cache: schemas,
-      findRetypedFeed: (...request) => coordinator.findRetypedFeed(...request),
+      listRetypedFeeds: (...request) => coordinator.listRetypedFeeds(...request),
     });
     const recordedCalls = new RecordedCalls(transport, options.kernels ?? pureKernels);
     const statements = new IndexStatements(

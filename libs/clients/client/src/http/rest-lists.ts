@@ -13,6 +13,7 @@ import type { HttpAnswer, HttpRequest } from './http-exchange.ts';
 import { checkBody, coordinatedMembers } from './rest-coordinated.ts';
 import { jsonIn } from './rest-problem.ts';
 import { idempotencyHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
+import { withParameters } from './rest-parameters.ts';
 import { type EndJson, toEffects, toStateJson } from './rest-statements.ts';
 import type { Routes } from './routes.ts';
 
@@ -77,9 +78,8 @@ export class RestLists implements ListRunner {
 
 /** @param members each after a comma */
 function encodeBody(statements: ListRequest['statements'], members: string): Uint8Array {
-  const texts = statements.map(
-    ({ text, parameters, expect }) =>
-      `${JSON.stringify({ query: text, expect }).slice(0, -1)},"parameters":[${parameters.join(',')}]}`,
+  const texts = statements.map((statement) =>
+    withParameters({ query: statement.text, expect: statement.expect }, statement),
   );
   return utf8(`{"statements":[${texts.join(',')}]${members}}`);
 }

@@ -189,9 +189,10 @@ function addPatch(
   { patchFlags, where }: Operation,
 ): boolean {
   if (where !== undefined) {
-    const { text, parameters } = decodeFieldCondition(where);
+    const { text, parameters, parameterTypes } = decodeFieldCondition(where);
     query.push(`where=${percentEncoded(utf8(text))}`);
     if (parameters.length > 0) query.push(`parameters=${percentEncoded(utf8(`[${parameters.join(',')}]`))}`);
+    if (parameterTypes !== undefined) query.push(`parameter_types=${parameterTypes.join('%2C')}`);
   }
   if (patchFlags === undefined) return false;
   if ((patchFlags & PatchFlag.replaces) !== 0) {

@@ -20,6 +20,7 @@ import { type RequestedStep, revisionRefusal } from '@holdfast/transport';
 import { Condition, HoldfastError, KEEP_TTL, OpKind, PatchFlag } from '@holdfast/wire';
 import type { HttpRequest } from './http-exchange.ts';
 import { addReadLevel, fenceHeaders, idempotencyHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
+import { withParameters } from './rest-parameters.ts';
 import { toStepsJson } from './rest-transaction.ts';
 import type { RestTransport } from './rest-transport.ts';
 import { jsonIn } from './rest-problem.ts';
@@ -41,7 +42,7 @@ export class RestStatements implements StatementRunner {
   }
 
   async page(given: StatementRequest): Promise<StatementPage> {
-    const { text, parameters, cursor, atomic, rowsMax = 1000, deadlineMs, signal, transaction } = given;
+    const { text, cursor, atomic, rowsMax = 1000, deadlineMs, signal, transaction } = given;
     const refusal = revisionRefusal(given);
     if (refusal !== undefined) throw refusal;
     const kind = classifyStatement(text);
@@ -63,18 +64,18 @@ export class RestStatements implements StatementRunner {
     };
     const query: string[] = [];
     addReadLevel(query, headers, given);
-    const members = JSON.stringify({
+    const members = {
       query: text,
       cursor,
       limit: rowsMax,
       atomic,
       transaction: transaction && toStateJson(transaction),
-    }).slice(0, -1);
+    };
     const request: HttpRequest = {
       method: 'POST',
       target: query.length === 0 ? '/v1/query' : `/v1/query?${query.join('&')}`,
       headers,
-      body: utf8(`${members},"parameters":[${parameters.join(',')}]}`),
+      body: utf8(withParameters(members, given)),
       answerBytesMax: PAGE_BYTES_MAX,
       canPipeline: idempotent || !isWrite,
     };

@@ -10,6 +10,7 @@ import {
 } from '@holdfast/io';
 import { JsonReader, skipDistinct } from '@holdfast/json';
 import { decodeFieldCondition } from '@holdfast/query';
+import { withParameters } from './rest-parameters.ts';
 import {
   listQueueSteps,
   type Operation,
@@ -94,11 +95,11 @@ export function toStepsJson(
   return steps.map((step) => ({ ...toPlaceJson(step, keyspace), ...stepJson(step) }));
 }
 
-/** The text of an object that is not empty, with a condition on fields if there is one. Its parameters keep their digits. */
+/** The text of an object that is not empty, with a condition on fields if there is one. */
 export function withCondition(json: JsonObject, where: Uint8Array | undefined): string {
   if (where === undefined) return JSON.stringify(json);
-  const { text, parameters } = decodeFieldCondition(where);
-  return `${JSON.stringify({ ...json, where: text }).slice(0, -1)},"parameters":[${parameters.join(',')}]}`;
+  const condition = decodeFieldCondition(where);
+  return withParameters({ ...json, where: condition.text }, condition);
 }
 
 function toPlaceJson(part: RequestedCheck | RequestedStep, byDefault: Operation['keyspace']): JsonObject {

@@ -17,6 +17,8 @@ export interface Encoding {
   /** Whether replicas evaluate the program, and so have to agree about its results. */
   readonly isReplicated: boolean;
   depth: number;
+  /** The lowest version of the commands that has its instructions. */
+  version: number;
 }
 
 /** The state of decoding one program. */

@@ -29,15 +29,31 @@ export const UnnestVariable = { element: 0, position: 1 } as const;
 export const UNNEST_VARIABLES = 2;
 
 /**
- * What the statement or the schema declares about an expression, beyond the JSON types of its values (ADR 0141). A `time` is a string,
- * an `interval` is a number of milliseconds, a `decimal` is a number whose arithmetic is exact, and the others are arrays of them.
+ * The types of values (ADR 0141). In JSON, a `time` is a string, a `decimal` is a number, a `duration` is the string of ISO 8601 that
+ * documents and parameters have, and an `interval` is the number of milliseconds with which statements calculate.
  */
-export type ExpressionType = 'time' | 'times' | 'interval' | 'intervals' | 'decimal' | 'decimal[]';
+export const VALUE_TYPES = [
+  'text',
+  'number',
+  'decimal',
+  'boolean',
+  'time',
+  'duration',
+  'interval',
+  'array',
+  'object',
+] as const;
+
+export type ValueType = (typeof VALUE_TYPES)[number];
+
+/** The type of an expression, or that of its elements. Any expression can also be NULL. */
+export type ExpressionType = ValueType | `${ValueType}[]`;
 
 /** A bound expression: its names and types are resolved, and its parameters are literals. */
 export type Expression = Operation & {
   /** The position in the statement, for errors. It is 0 in a decoded program. */
   readonly at: number;
+  /** Undefined if it is unknown, or if it follows from the kind of the expression. A program has only the types that affect its results. */
   readonly type?: ExpressionType | undefined;
 };
 
@@ -169,7 +185,7 @@ export function findElementCollation({
   operand,
   array,
 }: Expression & { readonly kind: 'element' }): Collation {
-  return array.type === 'times' ? 'time' : findCollation(operand);
+  return array.type === 'time[]' ? 'time' : findCollation(operand);
 }
 
 /** `x` for `x::timestamptz`. In the collation `time`, both have the same order. */

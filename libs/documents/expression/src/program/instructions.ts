@@ -51,8 +51,8 @@ export const EXPRESSION: Codec<Expression> = {
     descend(encoding);
     const json = encodeUntyped(expression, encoding);
     encoding.depth--;
-    // An interval is a plain number when it is evaluated.
-    return expression.type === 'time' || expression.type === 'times' ? [expression.type, json] : json;
+    const { type } = expression;
+    return type === 'time' ? [type, json] : type === 'time[]' ? ['times', json] : json;
   },
   decode(json, decoding) {
     descend(decoding);
@@ -60,7 +60,9 @@ export const EXPRESSION: Codec<Expression> = {
     const [type, untyped]: readonly unknown[] = Array.isArray(json) ? json : [];
     const expression: Expression =
       type === 'time' || type === 'times'
-        ? Object.assign(decodeUntyped(untyped, decoding), { type })
+        ? Object.assign(decodeUntyped(untyped, decoding), {
+            type: type === 'time' ? type : 'time[]',
+          } as const)
         : decodeUntyped(json, decoding);
     if (--decoding.depth === 0) decoding.roots.push(expression);
     return expression;
@@ -137,6 +139,8 @@ function descend(state: { depth: number }): void {
 function encodeUntyped(expression: Expression, encoding: Encoding): unknown {
   assert(expression.kind !== 'aggregate', 'the planner has replaced aggregates by slots');
   if (encoding.isReplicated) checkReplicable(expression);
+  if (expression.kind === 'call')
+    encoding.version = Math.max(encoding.version, FUNCTIONS[expression.name].since ?? 0);
   if (expression.kind !== 'literal') {
     const usesDecimals =
       expression.kind === 'call' ? FUNCTIONS[expression.name].usesDecimals : expression.kind === 'arithmetic';
@@ -179,6 +183,8 @@ function decodeUntyped(json: unknown, decoding: Decoding): Expression {
   }
   const expression = Object.assign(instruction, { at: 0 });
   if (decoding.isReplicated) checkReplicable(expression);
+  if (expression.kind === 'call' && (FUNCTIONS[expression.name].since ?? 0) > decoding.version)
+    malformed('a function of its version');
   const problem = expression.kind === 'call' ? findCallProblem(expression, decoding.budget) : undefined;
   if (problem !== undefined) throw new ProgramError(problem.reason);
   return expression;

@@ -7,9 +7,10 @@ import { STEPS_MAX, WorkBudget } from '../value/work-budget.ts';
 import { type Codec, type Decoding, malformed, ProgramError } from './codec.ts';
 import { EXPRESSION_STEPS, stepsOfExpressions } from './expression-steps.ts';
 import type { Expression } from './expression.ts';
+import { TYPED_VERSION } from './meaning.ts';
 
 /**
- * The version of the commands that has introduced the current instructions. A program states the lowest version that has all of its
+ * The version of the commands that has introduced programs. A program states the lowest version that has all of its
  * instructions, so that ranges accept it during a rolling upgrade unless it uses a new one.
  */
 const PROGRAM_VERSION = 6;
@@ -29,14 +30,16 @@ export interface Decoded<T> extends Pick<Decoding, 'placeholders'> {
 /** The JSON of a program: `[version, constants, body]`. @throws ProgramError, CostError */
 export function toProgramJson<T>(codec: Codec<T>, body: T, isReplicated = false): unknown {
   const constants = new Map<string, number>();
-  const json = codec.encode(body, { constants, isReplicated, depth: 0 });
-  return [PROGRAM_VERSION, [...constants.keys()], json];
+  const encoding = { constants, isReplicated, depth: 0, version: PROGRAM_VERSION };
+  const json = codec.encode(body, encoding);
+  return [encoding.version, [...constants.keys()], json];
 }
 
 /** Verifies and decodes a program. Evaluating the result throws nothing but a `CostError` or a `MismatchError`, for any row. @throws ProgramError, CostError */
 export function fromProgramJson<T>(codec: Codec<T>, json: unknown, isReplicated = false): Decoded<T> {
   const [version, texts, encoded]: readonly unknown[] = Array.isArray(json) ? json : [];
-  if (version !== PROGRAM_VERSION || !Array.isArray(texts)) malformed(`version ${PROGRAM_VERSION}`);
+  if ((version !== PROGRAM_VERSION && version !== TYPED_VERSION) || !Array.isArray(texts))
+    malformed(`version ${PROGRAM_VERSION} or ${TYPED_VERSION}`);
   if (texts.length * EXPRESSION_STEPS > STEPS_MAX) malformed('fewer constants');
   const roots: Expression[] = [];
   const placeholders: Decoding['placeholders'] = [];
@@ -45,6 +48,7 @@ export function fromProgramJson<T>(codec: Codec<T>, json: unknown, isReplicated 
     constants: texts.map(decodeConstant),
     isReplicated,
     depth: 0,
+    version,
     budget,
     roots,
     placeholders,

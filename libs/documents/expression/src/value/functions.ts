@@ -11,6 +11,7 @@ import {
   toInteger,
   toResult,
 } from './decimal.ts';
+import { INTERVAL_FUNCTIONS } from './interval.ts';
 import { characterLength } from './like.ts';
 import { type Precision, toShortenedResult } from './precision.ts';
 import type { FunctionTable, ScalarFunction } from './scalar-function.ts';
@@ -146,6 +147,7 @@ function splitPart([text, delimiter, number]: readonly Value[], budget: WorkBudg
 export const FUNCTIONS: FunctionTable = {
   ...ARRAY_FUNCTIONS,
   ...TIME_FUNCTIONS,
+  ...INTERVAL_FUNCTIONS,
   CAST: {
     usage: 'CAST(value AS type)',
     operands: [2, 2],

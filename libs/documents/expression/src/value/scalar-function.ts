@@ -24,6 +24,8 @@ export interface ScalarFunction {
    * could disagree about it, so no entry of a log has such a call.
    */
   readonly runtimeDependentFrom?: number;
+  /** The version of the commands that has introduced it, if that is not the first one. */
+  readonly since?: number;
   /** Statements write it as an operator, and cannot call it by its name. */
   readonly isOperator?: true;
   /** The operands that must be constants, by position. Each function returns what is wrong with a value, if anything. */

@@ -9,8 +9,10 @@ import {
   UnnestVariable,
   withoutTimeCast,
 } from '@holdfast/expression';
+import { formatPath } from '@holdfast/index';
 import type {
   ChangeClauses,
+  InsertSource,
   InsertStatement,
   JoinStatement,
   ParsedQuery,
@@ -21,17 +23,23 @@ import type {
   Syntax,
 } from '../language/ast.ts';
 import type { TracedBindings } from './binding-trace.ts';
-import type { Bindings, NamedField, PinnedBindings } from './bindings.ts';
+import { type Bindings, type NamedField, type PinnedBindings, pinTypes } from './bindings.ts';
 import { ExpressionBinder } from './expression-binder.ts';
+import { withGroupedDurations } from './grouped-durations.ts';
+import { listResultColumns, type ResultColumn } from './result-columns.ts';
 import { withRowKeys } from './table-keys.ts';
+import { affectsResults, typeOf } from './types.ts';
 
 /** Most rows that `OFFSET` skips. Sums with page sizes stay safe integers. */
 const OFFSET_MAX = 2 ** 40;
 
 /** A statement with the types of its schemas and the values of one call. */
-export interface BoundStatement extends Pick<PinnedBindings, 'times'> {
+export interface BoundStatement {
   readonly statement: Statement;
-  /** The fields that it reads or removes, also in its subqueries. */
+  readonly declared: Pick<PinnedBindings, 'times' | 'types'>;
+  /** Those of a SELECT, or of RETURNING. */
+  readonly columns: readonly ResultColumn[] | undefined;
+  /** The fields that it reads, writes or removes, also in its subqueries. */
   readonly fields: readonly NamedField[];
 }
 
@@ -43,12 +51,13 @@ export function bindStatement(
 ): BoundStatement {
   const expressions = new ExpressionBinder(query.text, bindings);
   const statement = new StatementBinder(expressions).statement(block.statement);
-  for (const field of query.removed) expressions.bind(field);
+  for (const field of query.targets) expressions.bind(field);
   expressions.build.finish();
   return {
     statement: addRowKeys(statement, bindings),
     fields: expressions.fields.fields,
-    times: [...expressions.fields.times],
+    declared: pinTypes(expressions.fields.declared),
+    columns: listResultColumns(statement),
   };
 }
 
@@ -75,7 +84,7 @@ class StatementBinder {
 
   constructor(expressions: ExpressionBinder) {
     this.#expressions = expressions;
-    expressions.bindSubquery = ({ statement }) => this.#select(statement).items?.[0].expression.type;
+    expressions.bindSubquery = ({ statement }) => this.#select(statement).items?.[0].expression;
   }
 
   statement(statement: Statement<Syntax>): Statement {
@@ -88,7 +97,7 @@ class StatementBinder {
       case 'update':
         return {
           ...statement,
-          assignments: this.#assignments(statement.assignments),
+          assignments: this.#assignments(statement.keyspace, statement.assignments),
           ...this.#changeClauses('UPDATE', statement),
         };
       case 'delete':
@@ -123,7 +132,7 @@ class StatementBinder {
     });
     expressions.resultColumns = resultColumns;
     expressions.build.aggregates = aggregates;
-    return bound;
+    return withGroupedDurations(bound, expressions.build);
   }
 
   #unnest<Unnest extends { readonly array: Syntax }>(
@@ -141,6 +150,9 @@ class StatementBinder {
     const distinctOn = select.distinctOn?.map((one) => this.#sortable(one, items));
     const where = this.#condition(select.where);
     const groupBy = select.groupBy.map((one) => this.#sortable(one, items));
+    const groupedNames = listFieldNames(
+      distinct ? items.map(({ expression }) => expressions.bind(expression)) : groupBy,
+    );
     if (
       select.kind === 'join' ||
       distinct ||
@@ -151,7 +163,11 @@ class StatementBinder {
       // A grouped field takes precedence over a column of its name.
       const columns = items.filter(({ name }) => !groupBy.some((one) => isFieldNamed(one, name)));
       expressions.resultColumns = new Map(
-        columns.map(({ name, expression }) => [name, expressions.bind(expression)]),
+        columns.map(({ name, expression }) => {
+          const type = typeOf(expressions.bind(expression));
+          // In `LENGTH(a) AS a … GROUP BY LENGTH(a)`, the name can stand for the field too.
+          return [name, affectsResults(type) || !groupedNames.has(name) ? type : undefined];
+        }),
       );
     }
     const having = this.#condition(select.having);
@@ -171,24 +187,36 @@ class StatementBinder {
   #insert(insert: InsertStatement<Syntax>): InsertStatement {
     const { keyspace, source, onConflict, returning } = insert;
     // The query is bound again when it runs. This finds its mistakes and its types.
-    if (source !== undefined) this.statement(source.query.statement);
+    if (source !== undefined) this.#checkSource(keyspace, source);
     this.#expressions.fields.declareExcluded(keyspace);
     return {
       ...insert,
       rows: insert.rows.map(({ key, assignments }) => ({
         key: this.#expressions.bind(key),
-        assignments: this.#assignments(assignments),
+        assignments: this.#assignments(keyspace, assignments),
       })),
       onConflict:
         typeof onConflict === 'string'
           ? onConflict
           : {
               ...onConflict,
-              assignments: this.#assignments(onConflict.assignments),
+              assignments: this.#assignments(keyspace, onConflict.assignments),
               where: this.#condition(onConflict.where),
             },
       returning: returning && this.#items(returning),
     };
+  }
+
+  #checkSource(keyspace: string, { at, query, columns }: InsertSource): void {
+    const { build, fields, fail } = this.#expressions;
+    const { items = [] } = this.#select(query.statement as Select<Syntax>);
+    for (const [i, { expression }] of items.entries()) {
+      const steps = columns[i];
+      if (typeof steps === 'string') continue;
+      const name = formatPath(steps) || '_value';
+      if (build.types.assign(expression, fields.findType({ keyspace, steps }), name) !== expression)
+        fail(at, `${name} is a duration: select its value as DURATION(…)`);
+    }
   }
 
   #changeClauses(verb: string, clauses: ChangeClauses<Syntax>): ChangeClauses {
@@ -228,7 +256,11 @@ class StatementBinder {
     orderBy: readonly OrderItem<Syntax>[],
     columns: readonly SelectItem<Syntax>[],
   ): readonly OrderItem[] {
-    return orderBy.map((item) => ({ ...item, expression: this.#sortable(item.expression, columns) }));
+    const { types } = this.#expressions.build;
+    return orderBy.map((item) => ({
+      ...item,
+      expression: types.toSortable(this.#sortable(item.expression, columns)),
+    }));
   }
 
   /** A constant, such as a name in single quotes, is a mistake unless it is a column of the result. */
@@ -243,8 +275,18 @@ class StatementBinder {
     return items.map(({ name, expression }) => ({ name, expression: this.#expressions.bind(expression) }));
   }
 
-  #assignments(assignments: readonly Assignment<Syntax>[]): readonly Assignment[] {
-    return assignments.map(({ path, value }) => ({ path, value: this.#expressions.bind(value) }));
+  #assignments(keyspace: string, assignments: readonly Assignment<Syntax>[]): readonly Assignment[] {
+    const { build, bind, fields } = this.#expressions;
+    return assignments.map(({ path, value }) => {
+      const type = fields.findType({ keyspace, steps: path });
+      return {
+        path,
+        value:
+          type === undefined
+            ? bind(value)
+            : build.types.assign(bind(value), type, formatPath(path) || '_value'),
+      };
+    });
   }
 
   #condition(syntax: Syntax | undefined): Expression | undefined {
@@ -266,4 +308,14 @@ function isFieldNamed(expression: Expression, name: string): boolean {
     expression.path.length === 1 &&
     expression.path[0] === name
   );
+}
+
+/** The first names of the fields in some expressions. */
+function listFieldNames(expressions: readonly Expression[]): ReadonlySet<Step> {
+  const names = new Set<Step>();
+  // This bounds the walks through the expressions.
+  stepsOfExpressions(expressions);
+  for (const expression of expressions)
+    findExpression(expression, (part) => part.kind === 'path' && names.add(part.path[0]).size === 0);
+  return names;
 }

@@ -132,7 +132,7 @@ export class BindingTrace {
       return answer;
     };
     return {
-      isTime: (field) => ask(['isTime', field.keyspace, field.steps], (of) => of.isTime(field)),
+      findType: (field) => ask(['findType', field.keyspace, field.steps], (of) => of.findType(field)),
       declares: (...member) => ask(['declares', member], (of) => of.declares(...member)),
       findKey: (keyspace) => ask(['findKey', keyspace], (of) => of.findKey(keyspace)),
     };
@@ -150,14 +150,16 @@ export class BindingTrace {
 
   /** The values of the placeholders for a call; undefined if it could have another plan, or an error. */
   replay(inputs: CallInputs, types: FieldTypes, pacing: Pacing): readonly Value[] | undefined {
-    if (inputs.parameters.length !== this.#inputs.parameters.length) return undefined;
+    const traced = this.#inputs.parameters;
+    if (inputs.parameters.length !== traced.length) return undefined;
+    if (inputs.parameters.some(({ type }, i) => type !== traced[i].type)) return undefined;
     const values: Value[] = [];
     const budget = createBudget();
     try {
       budget.charge(this.#budget?.steps ?? 0);
-      for (const traced of this.#values) {
-        const value = traced.compute(values, inputs, budget);
-        if (!traced.accepts(value)) return undefined;
+      for (const one of this.#values) {
+        const value = one.compute(values, inputs, budget);
+        if (!one.accepts(value)) return undefined;
         values.push(value);
       }
     } catch (error) {

@@ -1,4 +1,17 @@
-import { type JsonText, type Step, type Value, valueOfJson } from '@holdfast/expression';
+import {
+  type ExpressionType,
+  isArray,
+  isNull,
+  type JsonText,
+  listElements,
+  parseCalendarInterval,
+  type Step,
+  TIME_STEPS,
+  toInstant,
+  type Value,
+  valueOfJson,
+  WorkBudget,
+} from '@holdfast/expression';
 import { encodeUtf8 } from '@holdfast/io';
 import { findJsonProblem } from '@holdfast/json';
 import type { ParsedQuery, Subquery } from '../language/ast.ts';
@@ -25,18 +38,34 @@ export interface NamedField extends FieldName {
 
 /** What the schemas of keyspaces declare about fields. */
 export interface FieldTypes {
-  /** Whether it has the format `date` or `date-time`. */
-  isTime(field: FieldName): boolean;
+  findType(field: FieldName): ExpressionType | undefined;
   /** Whether the schema lists this member of the document. */
   declares(keyspace: string, member: string): boolean;
   /** The key attributes of a table of DynamoDB; undefined for another keyspace. */
   findKey(keyspace: string): KeySchema | undefined;
 }
 
+/** `json` is the type that the value shows. A time or a duration is a string of ISO 8601, or an array of such strings. */
+export const PARAMETER_TYPES = ['json', 'time', 'duration'] as const;
+
+export type ParameterType = (typeof PARAMETER_TYPES)[number];
+
+/** The values of `$1`, `$2` … */
+export interface Parameters {
+  /** JSON texts. */
+  readonly parameters: readonly string[];
+  /** In the same order. Default: `json`. */
+  readonly parameterTypes?: readonly ParameterType[] | undefined;
+}
+
 /** What a statement needs besides its text. */
 export interface Bindings {
   /** Values of `$1`, `$2` …, each with its JSON, whose spelling of a number an assignment keeps. */
-  readonly parameters: readonly { readonly value: Value; readonly text: string }[];
+  readonly parameters: readonly {
+    readonly value: Value;
+    readonly text: string;
+    readonly type?: Exclude<ParameterType, 'json'> | undefined;
+  }[];
   /** The time of `NOW()`, in milliseconds since 1970. Undefined: the time at which the expression is evaluated. */
   readonly nowMs: number | undefined;
   /** Undefined for a check in advance, which refuses only what no schema could make valid. */
@@ -51,6 +80,8 @@ export interface PinnedBindings {
   readonly nowMs: number;
   /** The fields that are times, from {@link encodeFieldName}. */
   readonly times: readonly string[];
+  /** The types of the other fields, likewise. Cursors and records of format 6 have none. */
+  readonly types?: Readonly<Record<string, ExpressionType>> | undefined;
   /** The keyspaces that are tables of DynamoDB, if there are any. */
   readonly tables?: readonly { readonly keyspace: string; readonly key: KeySchema }[] | undefined;
 }
@@ -59,19 +90,58 @@ export function encodeFieldName({ keyspace, steps }: FieldName): string {
   return JSON.stringify([keyspace, ...steps]);
 }
 
+/** @param declared see `FieldBinder.declared` */
+export function pinTypes(
+  declared: ReadonlyMap<string, ExpressionType>,
+): Pick<PinnedBindings, 'times' | 'types'> {
+  const times: string[] = [];
+  const types: Record<string, ExpressionType> = {};
+  for (const [name, type] of declared) {
+    if (type === 'time') times.push(name);
+    else if (type === 'time[]') times.push(toElementsName(name));
+    else types[name] = type;
+  }
+  return { times, ...(declared.size > times.length && { types }) };
+}
+
 /** The types with which a statement was bound before. */
-export function toPinnedTypes(times: PinnedBindings['times'], tables?: PinnedBindings['tables']): FieldTypes {
+export function toPinnedTypes({ times, types, tables }: Omit<PinnedBindings, 'nowMs'>): FieldTypes {
   const names = new Set(times);
   return {
-    isTime: (field) => names.size > 0 && names.has(encodeFieldName(field)),
+    findType: (field) => {
+      const name = encodeFieldName(field);
+      return names.has(name) ? 'time' : names.has(toElementsName(name)) ? 'time[]' : types?.[name];
+    },
     declares: () => false,
     findKey: (name) => tables?.find(({ keyspace }) => keyspace === name)?.key,
   };
 }
 
-/** @param texts JSON @throws QueryRequestError for a parameter that could not be stored */
-export function parseParameters(texts: readonly string[]): Bindings['parameters'] {
-  return texts.map((text, i) => ({ text, value: parseValue(text, `the parameter $${i + 1}`) }));
+function toElementsName(arrayName: string): string {
+  return `${arrayName.slice(0, -1)},null]`;
+}
+
+/** @throws QueryRequestError for a parameter that could not be stored, or that does not have its type; CostError */
+export function parseParameters({ parameters, parameterTypes = [] }: Parameters): Bindings['parameters'] {
+  if (parameterTypes.length > parameters.length)
+    throw new QueryRequestError(
+      `there are ${parameterTypes.length} types for ${parameters.length} parameters`,
+    );
+  let budget: WorkBudget | undefined;
+  return parameters.map((text, i) => {
+    const [subject, type] = [`the parameter $${i + 1}`, parameterTypes.at(i) ?? 'json'];
+    const value = parseValue(text, subject);
+    if (type === 'json') return { text, value };
+    budget ??= new WorkBudget('parsing the parameters');
+    for (const one of isArray(value) ? listElements(value, budget) : [value]) {
+      budget.charge(TIME_STEPS);
+      if (!isNull(one) && (type === 'time' ? toInstant(one) : parseCalendarInterval(one)) === undefined)
+        throw new QueryRequestError(
+          `${subject} has the type ${type}, but is no ${type} in the form of ISO 8601`,
+        );
+    }
+    return { text, value, type };
+  });
 }
 
 /** The number of the first of so many parameters that a text does not use. */

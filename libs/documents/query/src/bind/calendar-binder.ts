@@ -1,9 +1,9 @@
-import { type Expression, type Literal, literal } from '@holdfast/expression';
+import { type Expression, type Literal, literal, parseCalendarInterval } from '@holdfast/expression';
 import type { Syntax } from '../language/ast.ts';
 import { deriveConstant, testConstants } from './binding-trace.ts';
 import type { ExpressionBuilder } from './expression-builder.ts';
-import { parseCalendarInterval } from './interval.ts';
-import { type Fail, negated } from './type-rules.ts';
+import type { Fail } from './type-checker.ts';
+import { familyOf } from './types.ts';
 
 type Of<Kind> = Syntax & { readonly kind: Kind };
 
@@ -38,10 +38,10 @@ export class CalendarBinder {
     if (term === undefined) return undefined;
     const build = this.#build;
     const time = this.#bind(ofRight === undefined ? right : left);
-    if (time.type === 'interval')
+    if (familyOf(time) === 'interval')
       this.#fail(at, 'add months to the time itself, and then the other interval');
-    const months = operator === '-' ? negated(at, term.months) : term.months;
-    const shifted = build.call('TIME_ADD_MONTHS', at, [build.cast(at, time, 'TIMESTAMPTZ'), months]);
+    const months = operator === '-' ? build.types.negate(at, term.months) : term.months;
+    const shifted = build.call('TIME_ADD_MONTHS', at, [time, months]);
     return build.arithmetic(operator, at, shifted, term.rest);
   }
 
@@ -50,10 +50,8 @@ export class CalendarBinder {
     const { at, operands } = syntax;
     const [time, zone] = operands.map(this.#bind);
     const isLocal = this.#local.has(operands[0]);
-    if (time.type === 'interval') this.#fail(at, 'AT TIME ZONE takes a time, and this is an interval');
     if (!isLocal) this.#local.set(syntax, 'time');
-    const checked = time.kind === 'literal' && !isLocal ? this.#build.cast(at, time, 'TIMESTAMPTZ') : time;
-    return this.#build.call(isLocal ? 'FROM_LOCAL_TIME' : 'LOCAL_TIME', at, [checked, zone]);
+    return this.#build.call(isLocal ? 'FROM_LOCAL_TIME' : 'LOCAL_TIME', at, [time, zone]);
   }
 
   /** `EXTRACT` and `DATE_PART`. */
@@ -61,7 +59,7 @@ export class CalendarBinder {
     const call = this.#build.call('DATE_PART', at, operands);
     const [part, time] = operands as readonly [Literal, Expression];
     const isEpoch = (): boolean => testConstants([part], ([name]) => /^epoch$/i.test(name as string));
-    if (time.type === 'interval' && !isEpoch())
+    if (familyOf(time) === 'interval' && !isEpoch())
       this.#fail(at, "an interval has only the field EPOCH; for its hours, divide it by INTERVAL '1 hour'");
     return call;
   }
@@ -94,8 +92,9 @@ export class CalendarBinder {
       const { left, right } = syntax;
       return this.#scale(at, right, () => this.#bind(left)) ?? this.#scale(at, left, () => this.#bind(right));
     }
-    const text = syntax.kind === 'cast' && syntax.target === 'INTERVAL' && this.#bind(syntax.operand);
-    if (text === false || text.kind !== 'literal') return undefined;
+    const isCast = syntax.kind === 'cast' && syntax.target === 'INTERVAL';
+    const text = isCast ? this.#bind(syntax.operand) : syntax.kind === 'parameter' && this.#bind(syntax);
+    if (text === false || text.kind !== 'literal' || !(isCast || text.type === 'duration')) return undefined;
     if (testConstants([text], ([value]) => (parseCalendarInterval(value)?.months ?? 0) === 0))
       return undefined;
     return {

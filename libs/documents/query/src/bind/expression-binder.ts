@@ -9,6 +9,7 @@ import {
   type Step,
   type Value,
 } from '@holdfast/expression';
+import { formatPath } from '@holdfast/index';
 import type { Subquery, Syntax } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
 import { type CallInputs, deriveConstant, testConstants, type TracedBindings } from './binding-trace.ts';
@@ -16,7 +17,10 @@ import type { Bindings } from './bindings.ts';
 import { CalendarBinder } from './calendar-binder.ts';
 import { ExpressionBuilder, isConstant, type SubqueryResult } from './expression-builder.ts';
 import { FieldBinder } from './field-binder.ts';
-import { type Fail, findCommonType, findResultType, negated, withType } from './type-rules.ts';
+import { formatExpression } from './format-expression.ts';
+import { findResultType } from './signatures.ts';
+import type { Fail } from './type-checker.ts';
+import { toArrayType, withType } from './types.ts';
 
 const JSON_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d{1,3})?$/;
 
@@ -33,13 +37,13 @@ export class ExpressionBinder {
   readonly fail: Fail;
   readonly build: ExpressionBuilder;
   readonly fields: FieldBinder;
-  /** Binds a subquery, and returns the type of its first column. */
-  bindSubquery: ((subquery: Subquery) => ExpressionType | undefined) | undefined;
-  /** In HAVING and ORDER BY of groups and joins: the columns of the result, by their names. The planner substitutes them. */
-  resultColumns: ReadonlyMap<Step, Expression> | undefined;
+  /** Binds a subquery, and returns its first column. */
+  bindSubquery: ((subquery: Subquery) => Expression | undefined) | undefined;
+  /** In HAVING and ORDER BY of groups and joins: the types of the columns of the result, by their names. The planner substitutes them. */
+  resultColumns: ReadonlyMap<Step, ExpressionType | undefined> | undefined;
   /** The only way to the parameters and the time, so that a trace sees every use of them. */
   readonly #input: (at: number, read: (inputs: CallInputs) => Value) => Literal;
-  readonly #parameterCount: number;
+  readonly #parameterTypes: readonly Bindings['parameters'][number]['type'][];
   readonly #hasTime: boolean;
   readonly #results: Bindings['results'];
   /** The names of columns, and `CASE x WHEN`, refer to one expression several times. */
@@ -53,7 +57,7 @@ export class ExpressionBinder {
       throw new QueryError(text, at, reason);
     };
     this.#input = (at, read) => bindings.trace?.input(at, read) ?? literal(at, read(bindings));
-    this.#parameterCount = bindings.parameters.length;
+    this.#parameterTypes = bindings.parameters.map(({ type }) => type);
     this.#hasTime = bindings.nowMs !== undefined;
     this.#results = bindings.results;
     this.build = new ExpressionBuilder(this.fail, bindings.types !== undefined);
@@ -91,9 +95,8 @@ export class ExpressionBinder {
       case 'spelled':
         return this.#spelled(syntax);
       case 'column':
-        return this.fields.reference(syntax);
       case 'path':
-        return this.#path(syntax);
+        return this.#reference(syntax);
       case 'variable':
         return this.fields.variable(syntax);
       case 'member':
@@ -106,7 +109,7 @@ export class ExpressionBinder {
       case 'not':
         return build.not(at, bind(syntax.operand));
       case 'negate':
-        return negated(at, bind(syntax.operand));
+        return build.types.negate(at, bind(syntax.operand));
       case 'arithmetic':
         return (
           this.#calendar.shiftByMonths(syntax) ??
@@ -153,8 +156,8 @@ export class ExpressionBinder {
   }
 
   #parameter({ at, number }: Of<'parameter'>): Expression {
-    if (number > this.#parameterCount)
-      this.fail(at, `there is no parameter $${number}: parameters given: ${this.#parameterCount}`);
+    const { length } = this.#parameterTypes;
+    if (number > length) this.fail(at, `there is no parameter $${number}: parameters given: ${length}`);
     const parameter = this.#input(at, ({ parameters }) => parameters[number - 1].value);
     this.#insertedChars += parameter.placeholder?.stepsMax ?? countChars(parameter.value);
     if (this.#insertedChars > INSERTED_CHARS_MAX)
@@ -162,7 +165,13 @@ export class ExpressionBinder {
         at,
         `parameters have more than ${INSERTED_CHARS_MAX} characters where they stand: use $${number} less often`,
       );
-    return parameter;
+    const type = this.#parameterTypes[number - 1];
+    const typed =
+      type === undefined
+        ? parameter
+        : withType(parameter, literalType(parameter) === 'array' ? toArrayType(type) : type);
+    this.build.types.names.set(typed, `$${number}`);
+    return typed;
   }
 
   #spelled({ operand, tokens }: Of<'spelled'>): Expression {
@@ -182,12 +191,15 @@ export class ExpressionBinder {
     return literalType(spelled) === 'null' ? expression : spelled;
   }
 
-  #path(syntax: Of<'path'>): Expression {
-    const { at, path, table } = syntax;
-    const column = table === undefined && path.length === 1 ? this.resultColumns?.get(path[0]) : undefined;
-    return column === undefined
-      ? this.fields.reference(syntax)
-      : withType({ kind: 'path', path, at }, column.type);
+  #reference(syntax: Of<'path' | 'column'>): Expression {
+    const { at, table, qualifier } = syntax;
+    const path = syntax.kind === 'path' ? syntax.path : [];
+    if (table === undefined && path.length === 1 && this.resultColumns?.has(path[0]) === true)
+      return withType({ kind: 'path', path, at }, this.resultColumns.get(path[0]));
+    const field = this.fields.reference(syntax);
+    if (table !== undefined)
+      this.build.types.names.set(field, `${formatPath([qualifier ?? ''])}.${formatExpression(field)}`);
+    return field;
   }
 
   #comparison({ at, operator, left, right }: Of<'comparison'>): Expression {
@@ -241,7 +253,7 @@ export class ExpressionBinder {
       if (!isSkipped || !build.discard(mark)) operands.push(...conditions, result);
       isDecided ||= conditions.some((one) => isConstant(one, true));
     }
-    return this.fields.inherit(build.case(at, operands, findCommonType(results)), results);
+    return this.fields.inherit(build.case(at, operands, results), results);
   }
 
   #call(syntax: Of<'call'>): Expression {
@@ -262,30 +274,35 @@ export class ExpressionBinder {
     const isEqual = build.comparison('=', at, left, right);
     // Here, a comparison with NULL is no mistake.
     build.discard(mark);
-    return build.case(at, [isEqual, literal(at, null), left], left.type);
+    return build.case(at, [isEqual, literal(at, null), left], [left]);
   }
 
   #aggregate({ at, name, distinct, operand: written, filter }: Of<'aggregate'>): Expression {
-    const { resultColumns } = this;
+    const { resultColumns, build } = this;
     this.resultColumns = undefined;
-    this.build.aggregates++;
-    const value = written && this.bind(written);
+    build.aggregates++;
+    const given = written && this.bind(written);
+    const isCompared = distinct || name !== 'COUNT';
+    const value = given && isCompared ? build.types.toSortable(build.checkOperands(name, [given])[0]) : given;
     // Aggregates ignore NULL, which is the result for the rows that the filter rejects.
-    const operand = filter
-      ? this.build.case(at, [this.condition(filter), value ?? literal(at, true)], value?.type)
-      : value;
+    const counted = value ?? literal(at, true);
+    const operand = filter ? build.case(at, [this.condition(filter), counted], [counted]) : value;
     this.resultColumns = resultColumns;
-    return withType(
+    const aggregate = withType(
       { kind: 'aggregate', at, name, distinct, operand },
-      operand && findResultType(name, [operand]),
+      findResultType(name, [counted]),
     );
+    // The least of several texts of durations is such a text too.
+    return given?.type === 'duration' && (name === 'MIN' || name === 'MAX')
+      ? build.call('DURATION', at, [aggregate])
+      : aggregate;
   }
 
   #subquery(subquery: Subquery): SubqueryResult {
-    const type = this.bindSubquery?.(subquery);
+    const column = this.bindSubquery?.(subquery);
     return {
       values: this.#results?.get(subquery),
-      type: subquery.use === 'exists' ? undefined : type,
+      column: subquery.use === 'exists' ? undefined : column,
     };
   }
 }

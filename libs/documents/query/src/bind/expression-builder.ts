@@ -1,70 +1,38 @@
 import {
   type ArithmeticOperator,
   callFunction,
-  type ColumnName,
   type ComparisonOperator,
   countElements,
   createCalculator,
-  elementTypes,
   type Expression,
   type ExpressionType,
   findCallProblem,
-  findCollation,
+  findPrecision,
   FUNCTIONS,
   isArray,
   isNull,
   isNullLiteral,
   JsonText,
-  KEY_BYTES,
-  LEASE_ID,
   listElements,
   literal,
   literalType,
   PATTERN_CHARS_MAX,
-  stepsOfScan,
-  TIME_STEPS,
-  toInstant,
-  type TypeName,
   withoutTimeCast,
   WorkBudget,
 } from '@holdfast/expression';
 import { isTextFunction } from '@holdfast/index';
 import type { WrittenType } from '../language/ast.ts';
 import { deriveConstant, testConstants } from './binding-trace.ts';
-import {
-  computedNull,
-  type Fail,
-  findArrayType,
-  findElementType,
-  findResultType,
-  TypeRules,
-  withType,
-} from './type-rules.ts';
+import { CASTS, findResultType, SIGNATURES } from './signatures.ts';
+import { type Fail, TypeChecker } from './type-checker.ts';
+import { computedNull, PREDICATES, toArrayType, toElementType, typeOf, withType } from './types.ts';
 
 const NULL_COMPARED = 'nothing compares with NULL: use IS NULL or IS NOT NULL';
 /** Most elements, and characters, of all constant arrays of a statement that are searched in indexes like the list of `IN (…)`. */
 const LISTED_ELEMENTS_MAX = 4096;
 const LISTED_CHARS_MAX = 192 * 1024;
-const COLUMN_TYPES: Readonly<Record<ColumnName, TypeName>> = {
-  _key: 'string',
-  _revision: 'number',
-  _content_type: 'string',
-  _expires_at: 'string',
-};
 /** Expressions that an index, or the order of the keys, can find. */
 const SEARCHABLE: ReadonlySet<Expression['kind']> = new Set(['path', 'column', 'member', 'variable']);
-/** Expressions whose value is always true, false or NULL. */
-const PREDICATES: ReadonlySet<Expression['kind']> = new Set([
-  'and',
-  'or',
-  'not',
-  'comparison',
-  'isNull',
-  'in',
-  'element',
-  'like',
-  'quantifier',
-]);
 
 /** How far the binder had got, as far as it matters for an expression that turns out to have no effect. */
 export interface Mark {
@@ -75,8 +43,8 @@ export interface Mark {
 export interface SubqueryResult {
   /** An array; undefined when the subquery has yet to run. */
   readonly values: JsonText | undefined;
-  /** That of its column. */
-  readonly type: ExpressionType | undefined;
+  /** Undefined for `EXISTS` and `*`. */
+  readonly column: Expression | undefined;
 }
 
 /**
@@ -86,11 +54,9 @@ export interface SubqueryResult {
 export class ExpressionBuilder {
   /** The number of aggregates that have been bound. */
   aggregates = 0;
+  readonly types: TypeChecker;
   readonly #fail: Fail;
-  readonly #types: TypeRules;
   readonly #budget = new WorkBudget('parsing the statement');
-  /** Of the arrays after IN, because a parameter can be used many times. */
-  readonly #elementTypes = new Map<JsonText, ReadonlySet<TypeName>>();
   /** Wrong uses of NULL. They are errors unless a constant makes them irrelevant, as in `$1 IS NULL OR city = $1`. */
   readonly #refusals: { readonly at: number; readonly reason: string }[] = [];
   #listedElements = 0;
@@ -98,7 +64,7 @@ export class ExpressionBuilder {
 
   constructor(fail: Fail, knowsSchemas: boolean) {
     this.#fail = fail;
-    this.#types = new TypeRules(fail, this.#budget, knowsSchemas);
+    this.types = new TypeChecker(fail, this.#budget, knowsSchemas);
   }
 
   /** Called at the end of the statement. */
@@ -119,14 +85,7 @@ export class ExpressionBuilder {
 
   /** Only booleans are conditions: `WHERE 1` and `WHERE 'x'` are rejected. */
   truth(expression: Expression): Expression {
-    if (
-      expression.kind === 'literal' &&
-      !isNullLiteral(expression) &&
-      literalType(expression) !== 'boolean'
-    ) {
-      this.#fail(expression.at, 'expected a condition, or TRUE or FALSE');
-    }
-    return expression;
+    return this.types.expect(expression, ['boolean'], 'a condition is');
   }
 
   /** @param mark from before the first operand */
@@ -151,39 +110,42 @@ export class ExpressionBuilder {
     return { kind: 'isNull', at, operand, missing };
   }
 
-  comparison(operator: ComparisonOperator, at: number, left: Expression, right: Expression): Expression {
-    const type = findCollation(left, right) === 'time' ? 'time' : (left.type ?? right.type);
-    return {
-      kind: 'comparison',
-      at,
-      operator,
-      left: this.#compared(left, right, type),
-      right: this.#compared(right, left, type),
-    };
+  comparison(
+    operator: ComparisonOperator,
+    at: number,
+    ...sides: readonly [Expression, Expression]
+  ): Expression {
+    const [left, right] = this.types.compare(...sides).map((side) => this.#refuseNull(side));
+    return { kind: 'comparison', at, operator, left, right };
   }
 
   /** `x > ALL(array)` or `x > ANY(array)`. */
   quantifiedComparison(
     operator: ComparisonOperator,
     left: Expression,
-    written: Expression,
+    array: Expression,
     { at, isEvery, variable }: { readonly at: number; readonly isEvery: boolean; readonly variable: number },
   ): Expression {
-    const array = left.type === 'interval' ? this.#types.toIntervals(written) : written;
     // IN ignores null elements, and is NULL for a NULL operand even without elements. Other constant arrays make no difference.
     const isList = array.kind === 'literal' && isArray(array.value) && !/^\[\s*\]/.test(array.value.text);
     if (isList && operator === '=' && !isEvery) return this.inArray(at, left, array);
     if (isList && operator === '<>' && isEvery) return this.not(at, this.inArray(at, left, array));
     const element = { at, variable, name: 'element' };
-    const right = withType({ kind: 'variable', ...element }, findElementType(array));
-    if (findCollation(left, right) === 'time') this.#types.checkTimes(array);
+    const operand = this.#conformToElements(left, array);
+    const elements = this.types.conformElements(array, operand);
+    const right = withType({ kind: 'variable', ...element }, toElementType(elements.type));
     return {
       kind: 'quantifier',
       ...element,
       isEvery,
-      array,
-      condition: this.comparison(operator, at, left, right),
+      array: elements,
+      condition: this.comparison(operator, at, operand, right),
     };
+  }
+
+  #conformToElements(operand: Expression, { at, type }: Expression): Expression {
+    const element = withType({ kind: 'variable', at, variable: 0, name: 'an element' }, toElementType(type));
+    return this.types.conform(operand, element);
   }
 
   /**
@@ -215,7 +177,7 @@ export class ExpressionBuilder {
   }
 
   between(at: number, written: readonly Expression[]): Expression {
-    const [operand, low, high] = this.#types.unify(written);
+    const [operand, low, high] = this.#conformAll(written);
     const [lowType = 'null', highType = 'null'] = [literalType(low), literalType(high)];
     if (lowType !== 'null' && highType !== 'null' && lowType !== highType) {
       const reason = `BETWEEN has bounds of two types, ${lowType} and ${highType}: nothing lies between them`;
@@ -236,151 +198,211 @@ export class ExpressionBuilder {
     return this.#search(at, operand, items);
   }
 
+  /** An operand, and those that it is compared with. If one of them is a time or a duration, all are. */
+  #conformAll([searched, ...others]: readonly Expression[]): readonly Expression[] {
+    const { types } = this;
+    const decisive = [searched, ...others].find(({ type }) =>
+      /^(?:time|duration|interval)$/.test(type ?? ''),
+    );
+    if (decisive !== undefined) return [searched, ...others].map((one) => types.conform(one, decisive));
+    return [searched, ...others.map((other) => types.compare(searched, other)[1])];
+  }
+
   /** The same as an OR of equalities. */
   #search(at: number, searched: Expression, written: readonly Expression[]): Expression {
-    const [operand, ...items] = this.#types.unify([searched, ...written]);
-    return { kind: 'in', at, operand, items: items.map((item) => this.#compared(item, operand, undefined)) };
+    const [operand, ...items] = this.#conformAll([searched, ...written]);
+    return { kind: 'in', at, operand, items: items.map((item) => this.#refuseNull(item)) };
   }
 
   /** IN without parentheses. The elements of a constant array follow the rules of a list. */
   inArray(at: number, searched: Expression, written: Expression): Expression {
-    const array = searched.type === 'interval' ? this.#types.toIntervals(written) : written;
     // A missing field would become a null element, which NOT IN ignores.
-    if (array.kind === 'call' && array.name === 'JSON_ARRAY')
-      return this.#search(at, searched, array.operands);
-    const elementType = findElementType(array) ?? searched.type;
-    const operand = this.#types.coerce(searched, elementType);
-    const element: Expression = { kind: 'element', at, operand, array: this.array('IN', array) };
+    if (written.kind === 'call' && written.name === 'JSON_ARRAY')
+      return this.#search(at, searched, written.operands);
+    const operand = this.#conformToElements(searched, this.array('IN', written));
+    const array = this.types.conformElements(written, operand);
+    if (operand.type === 'interval' && array.type !== 'interval[]')
+      this.#fail(at, 'durations are searched with ANY: write x = ANY(array)');
+    const element: Expression = { kind: 'element', at, operand, array };
     if (array.kind !== 'literal' || !isArray(array.value)) return element;
-    const { value } = array;
-    if (!this.#elementTypes.has(value)) this.#budget.charge(stepsOfScan(value));
-    const types = this.#elementTypes.get(value) ?? elementTypes(value);
-    this.#elementTypes.set(value, types);
-    for (const type of types) {
-      if (type === 'null') this.#fail(array.at, NULL_COMPARED);
-      this.#checkColumnType(operand, type, array.at);
-    }
+    const types = this.types.listElementTypes(array.value);
+    if (types.has('null')) this.#fail(array.at, NULL_COMPARED);
     const field = withoutTimeCast(operand);
     const isSearchable = SEARCHABLE.has(field.kind) || (field.kind === 'call' && isTextFunction(field.name));
-    if (isSearchable && elementType !== 'interval' && types.size > 0 && this.#canList(value)) {
-      const items = listElements(value, this.#budget).map((item) =>
-        this.#compared(literal(array.at, item), operand, elementType),
-      );
-      return { kind: 'in', at, operand, items };
-    }
-    if (elementType === 'time') this.#types.checkTimes(array);
-    return element;
+    if (!isSearchable || types.size === 0 || !this.#canList(array.value)) return element;
+    const type = operand.type === 'time' ? 'time' : toElementType(array.type);
+    const items = listElements(array.value, this.#budget).map((item) =>
+      withType(literal(array.at, item), type),
+    );
+    return { kind: 'in', at, operand, items };
   }
 
-  /** `IN (SELECT …)`. Its values are data, so neither NULL nor another type is a mistake. */
-  inSubquery(at: number, searched: Expression, { values, type }: SubqueryResult): Expression {
-    const operand = this.#types.coerce(searched, type);
-    const itemType = type === 'time' || operand.type === 'time' ? 'time' : undefined;
+  /** `IN (SELECT …)`. Its values are data, so NULL is no mistake. */
+  inSubquery(at: number, searched: Expression, { values, column }: SubqueryResult): Expression {
+    const operand = column ? this.types.compare(searched, column)[0] : searched;
     const all = values === undefined ? [null] : listElements(values, this.#budget);
-    if (itemType === 'time') this.#budget.charge(TIME_STEPS * all.length);
     const items = all
-      .filter((value) => (itemType === 'time' ? toInstant(value) !== undefined : !isNull(value)))
-      .map((value) => literal(at, value, itemType));
+      .filter((value) => !isNull(value))
+      .map((value) => this.types.conform(this.#stored(literal(at, value), column), operand));
     const search: Expression = { kind: 'in', at, operand, items };
     return items.length === all.length ? search : { kind: 'or', at, operands: [search, literal(at, null)] };
   }
 
   /** A subquery that stands for its only value. */
-  subqueryValue(at: number, { values, type }: SubqueryResult): Expression {
+  subqueryValue(at: number, { values, column }: SubqueryResult): Expression {
     const value = values && listElements(values, this.#budget).at(0);
-    return isNull(value) ? computedNull(at, type) : this.#stored(literal(at, value, type));
+    return isNull(value)
+      ? computedNull(at, column && typeOf(column))
+      : this.#stored(literal(at, value), column);
   }
 
   /** A subquery after ANY or ALL. */
-  subqueryArray(at: number, { values = new JsonText('[]'), type }: SubqueryResult): Expression {
-    return this.#stored(literal(at, values, findArrayType(type)));
+  subqueryArray(at: number, { values = new JsonText('[]'), column }: SubqueryResult): Expression {
+    const array = literal(at, values, toArrayType(column && typeOf(column)));
+    this.types.markStored(array, column && this.types.quote(column));
+    return array;
   }
 
-  #stored(constant: Expression): Expression {
-    this.#types.stored.add(constant);
+  #stored(value: Expression, column: Expression | undefined): Expression {
+    const constant = withType(value, column && typeOf(column));
+    if (constant.type === undefined) this.types.markStored(constant, column && this.types.quote(column));
     return constant;
   }
 
-  /** @param written pairs of a condition and its result, and then the result of `ELSE`, if there is one */
-  case(at: number, written: readonly Expression[], type: ExpressionType | undefined): Expression {
-    const operands = written.map((one, i) =>
-      i % 2 === 1 || i === written.length - 1 ? this.#types.coerce(one, type) : one,
-    );
+  /**
+   * @param written pairs of a condition and its result, and then the result of `ELSE`, if there is one
+   * @param results those whose types count
+   */
+  case(at: number, written: readonly Expression[], results: readonly Expression[]): Expression {
+    const [type, convert] = this.types.unify(results);
+    for (const result of results) if (!written.includes(result)) convert(result);
+    const operands = written.map((one, i) => (i % 2 === 1 || i === written.length - 1 ? convert(one) : one));
     return withType({ kind: 'case', at, operands }, type);
   }
 
-  cast(at: number, operand: Expression, target: WrittenType): Expression {
-    const type =
-      target === 'INTERVAL' ? 'interval' : target === 'TIMESTAMPTZ' || target === 'DATE' ? 'time' : undefined;
+  cast(at: number, written: Expression, target: WrittenType): Expression {
+    const [from, type] = CASTS[target];
     // It stays a constant, for `$1::text IS NULL OR city = $1`.
-    if (literalType(operand) === 'null') return literal(at, null, type);
-    if (type === undefined) return this.call('CAST', at, [operand, literal(at, target)]);
-    const typed = this.#types.coerce(operand, type);
-    return type === 'interval' ? typed : this.call(target, at, [withoutTimeCast(typed)]);
+    if (literalType(written) === 'null') return withType(literal(at, null), type);
+    const operand =
+      from === undefined ? written : this.types.expect(written, from, `a cast to ${target} takes`);
+    if (target === 'INTERVAL') return this.types.toInterval(operand);
+    if (target === 'TIMESTAMPTZ' || target === 'DATE')
+      return this.call(target, at, [withoutTimeCast(operand)]);
+    const cast = this.#fold(
+      'CAST',
+      at,
+      [operand, literal(at, target === 'DOUBLE' ? 'NUMERIC' : target)],
+      type,
+    );
+    if (operand.kind === 'literal' && cast.kind !== 'literal')
+      this.#fail(operand.at, `this cannot be cast to ${target}`);
+    // A quotient is always a double.
+    return target === 'DOUBLE' ? this.arithmetic('/', at, cast, literal(at, 1)) : cast;
   }
 
   /** @param word the keyword that takes the array */
   array(word: string, array: Expression): Expression {
-    const type = literalType(array);
-    if (type === undefined || type === 'array') return array;
-    const list = word === 'IN' ? ' or a list in parentheses' : '';
-    return this.#refuse(array, `${word} takes an array${list}, and this is of type ${type}`);
+    const place = `${word} takes${word === 'IN' ? ' a list in parentheses or' : ''}`;
+    return this.#refuseNull(
+      this.types.expect(array, ['array'], place),
+      `${place} an array, and this is NULL`,
+    );
   }
 
-  like(at: number, operand: Expression, pattern: Expression, escape: string): Expression {
-    if (pattern.kind === 'literal' && literalType(pattern) !== 'string') {
-      this.#refuse(pattern, 'LIKE takes a string: % stands for any text, _ for one character');
-    } else if (
+  like(at: number, text: Expression, written: Expression, escape: string): Expression {
+    const [operand, pattern] = [text, written].map((one) => this.types.expect(one, ['text'], 'LIKE takes'));
+    this.#refuseNull(pattern, 'LIKE takes text: % stands for any text, _ for one character');
+    if (
       pattern.kind === 'literal' &&
-      testConstants([pattern], ([text]) => (text as string).length > PATTERN_CHARS_MAX)
-    ) {
+      testConstants([pattern], ([value]) => typeof value === 'string' && value.length > PATTERN_CHARS_MAX)
+    )
       this.#fail(pattern.at, `a pattern of LIKE has at most ${PATTERN_CHARS_MAX} characters`);
-    } else if (operand.kind === 'column' && pattern.kind === 'literal') {
-      this.#checkColumnType(operand, 'string', pattern.at);
-    }
     return { kind: 'like', at, operand, pattern, escape };
   }
 
-  arithmetic(operator: ArithmeticOperator, at: number, left: Expression, right: Expression): Expression {
-    const meaning = this.#types.resolveArithmetic(operator, at, left, right);
-    if (typeof meaning === 'object') return this.call(meaning.name, at, meaning.operands);
-    const type = operator === '||' ? 'string' : 'number';
-    for (const operand of [left, right]) {
-      const found = literalType(operand);
-      if (found === undefined || found === type || found === 'null' || operand.type === 'time') continue;
-      const hint =
-        found === 'string' ? ': for a time or a duration, write TIMESTAMPTZ or INTERVAL before it' : '';
-      this.#fail(operand.at, `${operator} takes a ${type}, and this is a ${found}${hint}`);
-    }
+  arithmetic(
+    operator: ArithmeticOperator,
+    at: number,
+    ...written: readonly [Expression, Expression]
+  ): Expression {
+    const meaning = this.types.resolveArithmetic(operator, at, written);
+    if ('name' in meaning) return this.call(meaning.name, at, meaning.operands);
+    const [left, right] = meaning.operands;
     if (left.kind === 'literal' && right.kind === 'literal') {
-      const calculate = createCalculator(operator);
+      const calculate = createCalculator(operator, findPrecision([left, right]));
       const result = deriveConstant(left.at, [left, right], ([a, b], budget) => calculate(a, b, budget), {
-        type: meaning,
         budget: this.#budget,
       });
-      if (literalType(result) !== 'null') return result;
+      if (literalType(result) !== 'null') return withType(result, meaning.type);
     }
-    return withType({ kind: 'arithmetic', at, operator, left, right }, meaning);
+    return withType({ kind: 'arithmetic', at, operator, left, right }, meaning.type);
   }
 
-  /** A call, or its result if all operands are constants. @param name one of {@link FUNCTIONS} */
+  /** @param name one of {@link FUNCTIONS} */
   call(name: string, at: number, written: readonly Expression[]): Expression {
-    const operands = name === 'COALESCE' ? this.#types.unify(written) : written;
-    const call = { kind: 'call', at, name, operands } as const;
-    const problem = findCallProblem(call, this.#budget);
+    const problem = findCallProblem({ kind: 'call', at, name, operands: written }, this.#budget);
     if (problem !== undefined) this.#fail(problem.at, problem.reason);
-    const type = findResultType(name, operands);
-    if (!operands.every((operand) => operand.kind === 'literal')) return withType(call, type);
+    if (name === 'COALESCE') {
+      const [type, convert] = this.types.unify(written);
+      return this.#fold(name, at, written.map(convert), type);
+    }
+    const { isOperator, usage } = FUNCTIONS[name];
+    const checked = this.checkOperands(name, written, isOperator === true ? `"${usage}"` : name);
+    const operands = this.#withElements(name, checked);
+    return this.#fold(name, at, operands, findResultType(name, operands));
+  }
+
+  /** The operands of a function that takes or makes the elements of an array. */
+  #withElements(name: string, operands: readonly Expression[]): readonly Expression[] {
+    const { types } = this;
+    const [array, other] = operands;
+    const subject = (): string => `an element of ${types.quote(array) ?? 'the array'}`;
+    if (name === 'JSON_ARRAY' && operands.some(({ type }) => type === 'interval'))
+      return operands.map((operand) => types.toSortable(operand));
+    if (name === 'ARRAY_APPEND' || name === 'ARRAY_REMOVE')
+      return [array, types.assign(other, toElementType(array.type), subject())];
+    if (name === 'ARRAY_OVERLAP') types.checkElements(other, toElementType(array.type), subject());
+    if (name === 'ARRAY_SUM') types.checkElements(array, 'number', 'an element for ARRAY_SUM');
+    return operands;
+  }
+
+  /** The operands of a function or an aggregate. @param subject names it in errors */
+  checkOperands(name: string, written: readonly Expression[], subject = name): readonly Expression[] {
+    return written.map((operand, i) => {
+      const families = SIGNATURES[name]?.operands.at(i);
+      if (families === undefined) return operand;
+      const checked = this.types.expect(operand, families, `${subject} takes`);
+      // Such an operand counts characters, parts or digits.
+      const isCount = i > 0 && families[0] === 'number';
+      if (
+        isCount &&
+        (checked.kind === 'literal'
+          ? !testConstants([checked], ([n]) => isNull(n) || Number.isInteger(n))
+          : checked.type === 'decimal')
+      )
+        this.#fail(operand.at, `${subject} takes a whole number here`);
+      return name === 'DURATION' ? this.types.toInterval(checked) : checked;
+    });
+  }
+
+  /** A call, or its result if all operands are constants. */
+  #fold(
+    name: string,
+    at: number,
+    operands: readonly Expression[],
+    type: ExpressionType | undefined,
+  ): Expression {
+    const call = withType({ kind: 'call', at, name, operands }, type);
+    if (!operands.every((operand) => operand.kind === 'literal')) return call;
+    const precision = findPrecision(operands);
     const result = deriveConstant(
       at,
       operands,
-      (values, budget) => callFunction(FUNCTIONS[name], values, budget),
-      {
-        type,
-        budget: this.#budget,
-      },
+      (values, budget) => callFunction(FUNCTIONS[name], values, budget, precision),
+      { budget: this.#budget },
     );
-    return isNullLiteral(result) ? withType(call, type) : result;
+    return isNullLiteral(result) ? call : withType(result, type);
   }
 
   #canList(array: JsonText): boolean {
@@ -390,27 +412,10 @@ export class ExpressionBuilder {
     return this.#listedElements <= LISTED_ELEMENTS_MAX;
   }
 
-  /** Fails at once, unless the constant is NULL. */
-  #refuse(constant: Expression, reason: string): Expression {
-    if (literalType(constant) !== 'null') this.#fail(constant.at, reason);
-    this.#refusals.push({ at: constant.at, reason });
-    return constant;
-  }
-
-  /** Checks one side of a comparison. @param type of the comparison */
-  #compared(side: Expression, other: Expression, type: ExpressionType | undefined): Expression {
-    const found = literalType(side);
-    if (found === undefined) return this.#types.coerce(side, type);
-    // In SQL, a comparison with NULL is never true, and NULL in the list of NOT IN excludes every row.
-    if (isNullLiteral(side)) return this.#refuse(side, NULL_COMPARED);
-    this.#checkColumnType(other, found, side.at);
-    return this.#types.coerce(side, type);
-  }
-
-  #checkColumnType(column: Expression, found: TypeName, at: number): void {
-    if (column.kind !== 'column' || column.name === KEY_BYTES || column.name === LEASE_ID) return;
-    const type = COLUMN_TYPES[column.name];
-    if (found !== type) this.#fail(at, `${column.name} is a ${type}, and never equal to a ${found}`);
+  /** In SQL, a comparison with NULL is never true, and NULL in the list of NOT IN excludes every row. */
+  #refuseNull(operand: Expression, reason = NULL_COMPARED): Expression {
+    if (isNullLiteral(operand)) this.#refusals.push({ at: operand.at, reason });
+    return operand;
   }
 }
 

@@ -10,22 +10,25 @@ import {
 import { formatPath } from '@holdfast/index';
 import type { Syntax } from '../language/ast.ts';
 import { encodeFieldName, type FieldName, type FieldTypes, type NamedField } from './bindings.ts';
-import { type Fail, findElementType, withType } from './type-rules.ts';
+import type { Fail } from './type-checker.ts';
+import { affectsResults, toArrayType, toElementType, withType } from './types.ts';
 
-/** Most characters of the names of the fields of a statement that its schemas declare as times. Cursors contain them. */
-const TIME_NAMES_CHARS_MAX = 8192;
+/** Most characters of the names of the times, durations and decimals of a statement, and of its other typed fields. Cursors contain them. */
+const NAMES_CHARS_MAX = 8192;
 
 /** Where the value of an expression is in the documents. With `isList`, it is the array of all values there, as after `[*]`. */
 interface Origin extends FieldName {
   readonly isList: boolean;
+  /** The path begins with `_value`, so the schema need not declare it. */
+  readonly isExplicit?: boolean | undefined;
 }
 
 /** Gives fields, and the variables that stand for their elements, the types that the schemas declare. */
 export class FieldBinder {
-  /** The fields that have been bound. */
+  /** The fields that have been bound, apart from those that are written from `_value`. */
   readonly fields: NamedField[] = [];
-  /** See `PinnedBindings.times`. */
-  readonly times: Set<string> = new Set();
+  /** The types that the schemas have given, by {@link encodeFieldName}. */
+  readonly declared: Map<string, ExpressionType> = new Map();
   readonly #types: FieldTypes | undefined;
   readonly #fail: Fail;
   readonly #defaultKeyspace: string | undefined;
@@ -35,7 +38,7 @@ export class FieldBinder {
     number,
     { readonly origin: Origin | undefined; readonly type: ExpressionType | undefined }
   > = new Map();
-  #timeChars = 0;
+  readonly #chars = { affecting: 0, others: 0 };
 
   /** @param defaultKeyspace for a condition that stands alone */
   constructor(types: FieldTypes | undefined, fail: Fail, defaultKeyspace: string | undefined) {
@@ -45,12 +48,12 @@ export class FieldBinder {
   }
 
   reference(syntax: Syntax & { readonly kind: 'column' | 'path' }): Expression {
-    const { at, table, keyspace = this.#defaultKeyspace, isQualified = false } = syntax;
+    const { at, table, keyspace = this.#defaultKeyspace, qualifier, isExplicit } = syntax;
     const column = syntax.kind === 'column' ? syntax.name : syntax.path.length === 0 ? '_value' : undefined;
     if (
       column !== undefined &&
       keyspace !== undefined &&
-      !isQualified &&
+      qualifier === undefined &&
       this.#types?.declares(keyspace, column) === true
     )
       this.#fail(
@@ -66,7 +69,7 @@ export class FieldBinder {
     const path: Expression = { kind: 'path', path: syntax.path, ...place };
     return keyspace === undefined
       ? path
-      : this.#locate(path, { keyspace, steps: syntax.path, isList: false });
+      : this.#locate(path, { keyspace, steps: syntax.path, isList: false, isExplicit });
   }
 
   member(operand: Expression, steps: readonly Step[]): Expression {
@@ -75,13 +78,16 @@ export class FieldBinder {
     const isList = steps.includes(ALL_ELEMENTS);
     if (origin?.isList === false)
       return this.#locate(member, { ...origin, steps: [...origin.steps, ...steps], isList });
-    return withType(member, steps.length > 1 ? undefined : isList ? operand.type : findElementType(operand));
+    return withType(
+      member,
+      steps.length > 1 ? undefined : isList ? operand.type : toElementType(operand.type),
+    );
   }
 
-  variable({ at, variable, name }: Syntax & { readonly kind: 'variable' }): Expression {
+  variable({ at, variable, name, isExplicit }: Syntax & { readonly kind: 'variable' }): Expression {
     const { origin, type } = this.#variables.get(variable) ?? {};
     const expression = withType({ kind: 'variable', at, variable, name }, type);
-    if (origin !== undefined) this.#origins.set(expression, origin);
+    if (origin !== undefined) this.#origins.set(expression, isExplicit ? { ...origin, isExplicit } : origin);
     return expression;
   }
 
@@ -102,8 +108,12 @@ export class FieldBinder {
 
   declareElement(variable: number, array: Expression): void {
     const whole = this.#origins.get(array);
-    const origin = whole && { ...(whole.isList ? whole : toElements(whole)), isList: false };
-    const type = findElementType(array) ?? (origin && this.#findType(origin));
+    const origin = whole && {
+      ...whole,
+      steps: whole.isList ? whole.steps : [...whole.steps, ALL_ELEMENTS],
+      isList: false,
+    };
+    const type = toElementType(array.type) ?? (origin && this.findType(origin));
     this.#variables = new Map(this.#variables).set(variable, { origin, type });
   }
 
@@ -118,30 +128,25 @@ export class FieldBinder {
     const { keyspace, steps } = origin;
     // Nested quantifiers could otherwise make each of many fields very long.
     if (steps.length > FIELD_STEPS_MAX) this.#fail(field.at, `a path has at most ${FIELD_STEPS_MAX} steps`);
-    if (steps.length > 0) this.fields.push({ keyspace, steps, at: field.at });
-    const typed = withType(field, this.#findType(origin));
+    if (steps.length > 0 && origin.isExplicit !== true) this.fields.push({ keyspace, steps, at: field.at });
+    const type = this.findType(origin);
+    const typed = withType(field, origin.isList ? toArrayType(type) : type);
     this.#origins.set(typed, origin);
     return typed;
   }
 
-  #findType(origin: Origin): ExpressionType | undefined {
-    if (this.#isTime(origin)) return origin.isList ? 'times' : 'time';
-    return !origin.isList && this.#isTime(toElements(origin)) ? 'times' : undefined;
-  }
-
-  #isTime(field: FieldName): boolean {
-    if (this.#types?.isTime(field) !== true) return false;
+  /** The type that the schema declares for a field. */
+  findType(field: FieldName): ExpressionType | undefined {
+    const type = this.#types?.findType(field);
+    if (type === undefined) return undefined;
     const name = encodeFieldName(field);
-    if (!this.times.has(name)) this.#timeChars += name.length;
-    if (this.#timeChars > TIME_NAMES_CHARS_MAX)
+    if (this.declared.has(name)) return type;
+    const kind = affectsResults(type) ? 'affecting' : 'others';
+    if ((this.#chars[kind] += name.length) <= NAMES_CHARS_MAX) this.declared.set(name, type);
+    else if (kind === 'affecting')
       throw new CostError(
-        `the names of the times in a statement have at most ${TIME_NAMES_CHARS_MAX} characters together`,
+        `the names of the times, durations and decimals in a statement have at most ${NAMES_CHARS_MAX} characters together`,
       );
-    this.times.add(name);
-    return true;
+    return type;
   }
-}
-
-function toElements({ keyspace, steps }: FieldName): FieldName {
-  return { keyspace, steps: [...steps, ALL_ELEMENTS] };
 }

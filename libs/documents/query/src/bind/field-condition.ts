@@ -19,6 +19,8 @@ import type { BoundStatement } from './bind-statement.ts';
 import {
   type FieldTypes,
   findUnusedParameter,
+  PARAMETER_TYPES,
+  type Parameters,
   PARAMETERS_MAX,
   parseParameters,
   QueryRequestError,
@@ -30,21 +32,22 @@ import { findFieldError, type KeyspaceSchema, toFieldTypes } from './schema-cata
 export const FIELD_CONDITION_BYTES_MAX = 64 * 1024;
 
 /** A condition of a write, in the language of `WHERE`. */
-export interface FieldCondition {
+export interface FieldCondition extends Parameters {
   readonly text: string;
-  /** The JSON texts of `$1`, `$2` … */
-  readonly parameters: readonly string[];
 }
 
 /**
- * Validates a condition as far as that is possible without the schema, and returns its source: a JSON array of its text and the
- * texts of its parameters. Operations carry that until a client of the nodes compiles it.
+ * Validates a condition as far as that is possible without the schema, and returns its source: a JSON array of its text, the
+ * texts of its parameters, and the array of their types if they have any. Operations carry that until a client of the nodes compiles it.
  *
  * @param keyspace the name of the keyspace of the write
  * @throws HoldfastError `HF_QUERY_INVALID`, `HF_QUERY_TOO_LARGE`
  */
-export function encodeFieldCondition({ text, parameters }: FieldCondition, keyspace: string): Uint8Array {
-  const encoded = utf8(JSON.stringify([text, ...parameters]));
+export function encodeFieldCondition(
+  { text, parameters, parameterTypes }: FieldCondition,
+  keyspace: string,
+): Uint8Array {
+  const encoded = utf8(JSON.stringify([text, ...parameters, ...(parameterTypes ? [parameterTypes] : [])]));
   try {
     compileCondition(decodeFieldCondition(encoded), keyspace, undefined);
     refuseQualifier(new TokenStream(text), keyspace);
@@ -62,22 +65,25 @@ export function toConditionError(error: unknown): HoldfastError {
   return new HoldfastError(code, { detail: `the condition: ${(error as Error).message}` });
 }
 
+type BindArguments = readonly [condition: FieldCondition, keyspace: string, types: FieldTypes | undefined];
+
 export interface BoundCondition extends Pick<BoundStatement, 'fields'> {
   readonly expression: Expression;
 }
 
 /** `NOW()` stays the time at which it is evaluated. @throws QueryError, QueryRequestError, CostError */
 export function bindCondition(
-  { text, parameters }: FieldCondition,
+  condition: FieldCondition,
   keyspace: string,
   types: FieldTypes | undefined,
 ): BoundCondition {
+  const { text, parameters } = condition;
   if (parameters.length > PARAMETERS_MAX)
     throw new QueryError('', 0, `it has more than ${PARAMETERS_MAX} parameters`);
   const parsed = parseCondition(text);
   const binder = new ExpressionBinder(
     text,
-    { parameters: parseParameters(parameters), nowMs: undefined, types },
+    { parameters: parseParameters(condition), nowMs: undefined, types },
     keyspace,
   );
   const expression = binder.condition(parsed.condition);
@@ -94,7 +100,7 @@ export function bindCondition(
 
 /** @returns also its `CONDITION_PROGRAM` @throws the errors that {@link toConditionError} converts */
 export function compileCondition(
-  ...source: Parameters<typeof bindCondition>
+  ...source: BindArguments
 ): BoundCondition & { readonly program: Uint8Array } {
   const bound = bindCondition(...source);
   return { ...bound, program: CONDITION_PROGRAM.encode(bound.expression) };
@@ -117,7 +123,7 @@ export function compileWithSchema(
 }
 
 /** Whether a compiled condition would mean something else, or be invalid, if its text were bound with these types. */
-export function isRetyped(program: Uint8Array, ...source: Parameters<typeof bindCondition>): boolean {
+export function isRetyped(program: Uint8Array, ...source: BindArguments): boolean {
   try {
     return (
       describeTypes(CONDITION_PROGRAM.decode(program).body) !==
@@ -170,8 +176,18 @@ export function decodeFieldCondition(encoded: Uint8Array): FieldCondition {
   } catch {
     list = undefined;
   }
-  if (!Array.isArray(list) || list.length === 0 || !list.every((item) => typeof item === 'string'))
+  const parameterTypes =
+    Array.isArray(list) && Array.isArray(list.at(-1))
+      ? (list.pop() as FieldCondition['parameterTypes'])
+      : undefined;
+  const hasTypes = parameterTypes?.every((type) => PARAMETER_TYPES.includes(type)) ?? true;
+  if (
+    !Array.isArray(list) ||
+    list.length === 0 ||
+    !list.every((item) => typeof item === 'string') ||
+    !hasTypes
+  )
     throw new QueryError('', 0, 'it is not a text with parameters');
   const [text, ...parameters] = list;
-  return { text, parameters };
+  return { text, parameters, ...(parameterTypes && { parameterTypes }) };
 }

@@ -1,49 +1,111 @@
-import { LruMap } from '@holdfast/io';
-import { Schema, type SchemaDefinition } from '@holdfast/schema';
-import { COLUMNS, type Step } from '@holdfast/expression';
+import { ALL_ELEMENTS, type ExpressionType, type Step, type ValueType } from '@holdfast/expression';
+import { formatPath } from '@holdfast/index';
+import { LruMap, nearestName } from '@holdfast/io';
+import { ANY_TYPE, JsonType, Schema, type SchemaDefinition } from '@holdfast/schema';
 import { type KeyspaceSchema, NO_SCHEMA } from './schema-catalog.ts';
+import { toArrayType } from './types.ts';
 
 /** Answers that are kept for one schema, and the longest question, in characters. */
 const CACHED_ANSWERS = 1024;
 const QUESTION_CHARS = 256;
 
-const answers = new WeakMap<Schema, LruMap<string, boolean>>();
+/** The types of statements by those of JSON Schema. One with formats is declared only if every alternative has one of them. */
+const TYPES: readonly (readonly [ValueType, json: number, ...formats: string[]])[] = [
+  ['time', JsonType.string, 'date', 'date-time'],
+  ['duration', JsonType.string, 'duration'],
+  ['decimal', JsonType.number, 'decimal'],
+  ['text', JsonType.string],
+  ['number', JsonType.number],
+  ['boolean', JsonType.boolean],
+  ['array', JsonType.array],
+  ['object', JsonType.object],
+];
 
-/** @param isValid no row can have a field that the schema forbids */
-export function toKeyspaceSchema(definition: SchemaDefinition | undefined, isValid: boolean): KeyspaceSchema {
+const answers = new WeakMap<Schema, LruMap<string, { readonly result: unknown }>>();
+
+export function toKeyspaceSchema(definition: SchemaDefinition | undefined): KeyspaceSchema {
   if (definition === undefined) return NO_SCHEMA;
   const schema = Schema.compile(definition);
-  const known = answers.get(schema) ?? new LruMap<string, boolean>(CACHED_ANSWERS);
+  const known = answers.get(schema) ?? new LruMap(CACHED_ANSWERS);
   answers.set(schema, known);
   const cached =
-    <Question>(name: string, answer: (question: Question) => boolean) =>
-    (question: Question): boolean => {
+    <Question, Answer>(name: string, answer: (question: Question) => Answer) =>
+    (question: Question): Answer => {
       const key = name + JSON.stringify(question);
-      const result = known.get(key) ?? answer(question);
-      if (key.length <= QUESTION_CHARS) known.set(key, result);
-      return result;
+      const entry = known.get(key) ?? { result: answer(question) };
+      if (key.length <= QUESTION_CHARS) known.set(key, entry);
+      return entry.result as Answer;
     };
   return {
     ...NO_SCHEMA,
     key: definition.key,
-    ...(isValid && {
-      allows: cached('allows', (steps: readonly Step[]) => schema.findTypes(toPath(steps)) !== 0),
-    }),
+    findNameProblem: cached('name', (steps: readonly Step[]) => findNameProblem(schema, steps)),
     ...(affectsBinding(definition) && {
-      isTime: cached('time', (steps: readonly Step[]) => schema.isTime(toPath(steps))),
+      findType: cached('type', (steps: readonly Step[]) => findType(schema, steps)),
       declares: cached('declares', (member: string) => schema.declares(member)),
     }),
   };
 }
 
-/** The formats of times, the names of the columns of a row, and escapes that could spell either. */
-const DECLARATION = new RegExp(`"(?:date|date-time|_value|${COLUMNS.join('|')})"|\\\\u00[2-7]`);
-
-/** False if every statement has the same meaning with this schema as without one. The attributes of DynamoDB always compare by their bytes. */
+/** Whether a schema gives types to fields. The attributes of DynamoDB always compare by their JSON. */
 export function affectsBinding(definition: SchemaDefinition | undefined): boolean {
-  return definition !== undefined && definition.key === undefined && DECLARATION.test(definition.text);
+  return definition !== undefined && definition.key === undefined;
 }
 
-function toPath(steps: readonly Step[]): Parameters<Schema['isTime']>[0] {
+/**
+ * A schema as the stored definition of an index or a feed sees it. Only times change its meaning, and it stays valid even if a new one
+ * would be refused.
+ */
+export function forStoredDefinitions(schema: KeyspaceSchema): KeyspaceSchema {
+  return {
+    ...NO_SCHEMA,
+    findType: (steps) => {
+      const type = schema.findType(steps);
+      return type === 'time' || type === 'time[]' ? type : undefined;
+    },
+  };
+}
+
+function findType(schema: Schema, steps: readonly Step[]): ExpressionType | undefined {
+  const type = findValueType(schema, steps);
+  if (type !== undefined && type !== 'array') return type;
+  const element = findValueType(schema, [...steps, ALL_ELEMENTS]);
+  // `items` declares times even without `type`.
+  return type === 'array' || element === 'time' ? toArrayType(element) : undefined;
+}
+
+/** Null can be an alternative, but no other type. */
+function findValueType(schema: Schema, steps: readonly Step[]): ValueType | undefined {
+  const path = toPath(steps);
+  const possible = schema.findTypes(path);
+  const types = possible & ~JsonType.null;
+  return TYPES.find(([, json, ...formats]) => {
+    const isAlone = types !== 0 && (types & ~json) === 0;
+    if (formats.length === 0) return isAlone;
+    // `format` without `type` declares a type too, although it lets other values pass.
+    return (isAlone || possible === ANY_TYPE) && (schema.findTypes(path, ...formats) & json) === 0;
+  })?.[0];
+}
+
+function findNameProblem(schema: Schema, steps: readonly Step[]): string | undefined {
+  const path = toPath(steps);
+  const isPossible = schema.findTypes(path) !== 0;
+  for (const [i, step] of steps.entries()) {
+    const others = typeof step === 'string' ? schema.listOtherNames(path.slice(0, i), step) : undefined;
+    if (others === undefined && (isPossible || schema.findTypes(path.slice(0, i + 1)) !== 0)) continue;
+    const nearest = typeof step === 'string' ? nearestName(step, others ?? []) : undefined;
+    const isInArray = typeof step === 'string' && findValueType(schema, steps.slice(0, i)) === 'array';
+    const meant = isInArray ? steps.toSpliced(i, 0, ALL_ELEMENTS) : nearest && steps.with(i, nearest);
+    const hint = meant ? `did you mean ${formatField(meant)}? For` : 'for';
+    return `has no field ${formatField(steps)}: ${hint} a field outside of the schema, write ${formatField(['_value', ...steps])}`;
+  }
+  return undefined;
+}
+
+function formatField(steps: readonly Step[]): string {
+  return formatPath(steps).slice(0, 200).toWellFormed();
+}
+
+function toPath(steps: readonly Step[]): Parameters<Schema['findTypes']>[0] {
   return steps.map((step) => step ?? true);
 }

@@ -1,5 +1,4 @@
-import type { Step } from '@holdfast/expression';
-import { formatPath } from '@holdfast/index';
+import type { ExpressionType, Step } from '@holdfast/expression';
 import type { Operation } from '@holdfast/transport';
 import { QueryError } from '../language/query-error.ts';
 import type { FieldTypes, NamedField } from './bindings.ts';
@@ -13,10 +12,10 @@ export interface KeyspaceSchema {
   readonly revision?: number | undefined;
   /** Of a table of DynamoDB: the attributes from which the key of each row follows. */
   readonly key?: KeySchema | undefined;
-  isTime(steps: readonly Step[]): boolean;
+  findType(steps: readonly Step[]): ExpressionType | undefined;
   declares(member: string): boolean;
-  /** False if every row has been validated, and none can have this field. */
-  allows(steps: readonly Step[]): boolean;
+  /** Why a field is probably misspelled, as the rest of a sentence about the schema; undefined if the schema can have it. */
+  findNameProblem(steps: readonly Step[]): string | undefined;
 }
 
 /** A keyspace, and one of its keys whose range the request needs anyway. */
@@ -36,35 +35,35 @@ export interface SchemaCatalog {
   forget(keyspace: SchemaRequest['keyspace']): void;
 }
 
-export const NO_SCHEMA: KeyspaceSchema = { isTime: () => false, declares: () => false, allows: () => true };
+export const NO_SCHEMA: KeyspaceSchema = {
+  findType: () => undefined,
+  declares: () => false,
+  findNameProblem: () => undefined,
+};
 
 /** The schemas of a statement, by the names of its keyspaces. */
 export type SchemaLookup = (keyspace: string) => KeyspaceSchema;
 
 export function toFieldTypes(schemaOf: SchemaLookup): FieldTypes {
   return {
-    isTime: ({ keyspace, steps }) => schemaOf(keyspace).isTime(steps),
+    findType: ({ keyspace, steps }) => schemaOf(keyspace).findType(steps),
     declares: (keyspace, member) => schemaOf(keyspace).declares(member),
     findKey: (keyspace) => schemaOf(keyspace).key,
   };
 }
 
-/** Further fields of a statement are not checked, because each can take a pass over the schema. */
-const CHECKED_FIELDS = 256;
-
 /**
- * A misspelled field would be missing in every row, and so give a wrong result without an error. A cached schema may lack a new
- * field, so only the error for the latest one counts.
+ * A misspelled field would be missing in every row, and so give a wrong result without an error. A cached schema can be that of a
+ * keyspace that has since been replaced, so only the error for the latest one counts.
  */
 export function findFieldError(
   text: string,
   fields: readonly NamedField[],
   schemaOf: SchemaLookup,
 ): QueryError | undefined {
-  const field = fields.find(
-    ({ keyspace, steps }, i) => i < CHECKED_FIELDS && !schemaOf(keyspace).allows(steps),
-  );
-  if (field === undefined) return undefined;
-  const path = formatPath(field.steps).slice(0, 200).toWellFormed();
-  return new QueryError(text, field.at, `the schema of ${field.keyspace} allows no field ${path}`);
+  for (const { keyspace, steps, at } of fields) {
+    const problem = schemaOf(keyspace).findNameProblem(steps);
+    if (problem !== undefined) return new QueryError(text, at, `the schema of ${keyspace} ${problem}`);
+  }
+  return undefined;
 }

@@ -18,11 +18,11 @@ it.each([
   ['n / 0', '/ has no result for a number and zero'],
   ['n * 1e308', '* has no result for a number and a number'],
   ['COALESCE(text + 1, 0)', '+ has no result for a string and a number'],
-  ["TIME_MS('2026-02-30')", 'TIME_MS has no result for a string'],
+  ['TIME_MS(text)', 'TIME_MS has no result for a string'],
   ['SUBSTRING(text, 1, -1)', 'SUBSTRING has no result for a string and a number and a number'],
   ['n OR n > 1', 'a condition has no result for a number'],
-  ["(n + 1 AND text = 'x')", 'a condition has no result for a number'],
-  ['COALESCE(NOT text, 0)', 'a condition has no result for a string'],
+  ["(n AND text = 'x')", 'a condition has no result for a number'],
+  ['COALESCE(NOT text, FALSE)', 'a condition has no result for a string'],
   ["n LIKE '1%' AND n < 1", 'LIKE has no result for a number'],
   ['CASE WHEN n > 10 THEN NULL END', 'the result of CASE is NULL, or no WHEN is true'],
   ['CASE WHEN n > 10 THEN NULL ELSE absent END', 'the row has no field absent'],
@@ -31,7 +31,7 @@ it.each([
   ["ARRAY_APPEND(none, 'b')", 'none is null'],
   ["ARRAY_REMOVE(text, 'b')", 'ARRAY_REMOVE has no result for a string and a string'],
   ['CAST(tags AS INTEGER)', 'CAST to INTEGER has no result for an array'],
-  ["CAST('x' AS INTEGER)", 'CAST to INTEGER has no result for a string'],
+  ["CAST(text || 'x' AS INTEGER)", 'CAST to INTEGER has no result for a string'],
   ['tags[-2]', 'the expression is NULL'],
   ['ANY e IN text SATISFIES e = 1 END', 'ANY has no result for a string'],
   ['totl * 2', 'the row has no field totl'],
@@ -73,10 +73,10 @@ it.each(['n + 1', 'NULL', 'TRUE', 'absent', '(n > 3)', 'TRUE OR FALSE', 'COALESC
 it('deletes no row for NOT IN without an array', async () => {
   const deletion = (where: string, parameter?: unknown): ReturnType<typeof runChange> =>
     runChange(`DELETE FROM t WHERE ${where}`, [source], [parameter ?? 0]);
-  await expect(deletion('n NOT IN $1', '10,11')).rejects.toThrow('IN takes an array');
-  await expect(deletion('n NOT IN $1', { 0: 10 })).rejects.toThrow('IN takes an array');
+  await expect(deletion('n NOT IN $1', '10,11')).rejects.toThrow('or an array, and $1 is text');
+  await expect(deletion('n NOT IN $1', { 0: 10 })).rejects.toThrow('or an array, and $1 is an object');
   await expect(deletion('n NOT IN $1', [1, null])).rejects.toThrow('nothing compares with NULL');
-  await expect(deletion('_key NOT IN $1', [1, 2])).rejects.toThrow('_key is a string');
+  await expect(deletion('_key NOT IN $1', [1, 2])).rejects.toThrow('_key is text');
   expect((await deletion("'5' NOT IN text")).size).toBe(0);
   expect((await deletion('n NOT IN $1', [1, 2])).size).toBe(1);
 });

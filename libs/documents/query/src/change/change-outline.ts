@@ -2,6 +2,7 @@ import type { Expression } from '@holdfast/expression';
 import { bindStatement } from '../bind/bind-statement.ts';
 import { findUnusedParameter, parseParameters } from '../bind/bindings.ts';
 import type { ParsedQuery, Statement } from '../language/ast.ts';
+import { listEverything } from '../bind/result-columns.ts';
 import { listColumnNames } from '../language/column-names.ts';
 import { ExpressionParser } from '../language/expression-parser.ts';
 import { findFrom, FromParser } from '../language/from-parser.ts';
@@ -10,7 +11,7 @@ import { QueryError } from '../language/query-error.ts';
 import { TokenStream } from '../language/token-stream.ts';
 import { tokenize } from '../language/token.ts';
 import { planJoin } from '../plan/join-plan.ts';
-import { listEverything, planSelect } from '../plan/select-plan.ts';
+import { planSelect } from '../plan/select-plan.ts';
 import { withSourceExpiry } from './inserted-rows.ts';
 import { planStatement } from './plan-statement.ts';
 
@@ -43,7 +44,7 @@ export interface ChangeOutline {
  * @throws QueryError, also for any other statement; QueryRequestError, CostError
  */
 export function outlineChange(text: string, parameters: readonly string[]): ChangeOutline {
-  const bindings = { parameters: parseParameters(parameters), nowMs: 0, types: undefined };
+  const bindings = { parameters: parseParameters({ parameters }), nowMs: 0, types: undefined };
   const parsed = parseQuery(text);
   const { statement } = bindStatement(parsed, bindings);
   const unusedParameter = findUnusedParameter(parsed, parameters.length);

@@ -29,7 +29,13 @@ export function withSourceExpiry({ at, query, columns }: InsertSource): ParsedQu
   if (isMerged || query.hasAggregates) return query;
   if (statement.kind === 'join' && statement.tables[0]?.kind !== 'keyspace') return query;
   const place = statement.kind === 'join' ? { table: 0 } : {};
-  const expression = { kind: 'column', at, name: '_expires_at', isQualified: true, ...place } as const;
+  const expression = {
+    kind: 'column',
+    at,
+    name: '_expires_at',
+    qualifier: query.keyspaces[0],
+    ...place,
+  } as const;
   const name = statement.kind === 'select' ? statement.unnest?.name : undefined;
   const element =
     name === undefined

@@ -50,7 +50,10 @@ describe('SELECT without FROM', () => {
 });
 
 it.each([
-  ['SELECT _key FROM customers WHERE _key IN (SELECT customer FROM orders)', '{"_key":"ada"} {"_key":"bob"}'],
+  [
+    'SELECT _key FROM customers WHERE _key IN (SELECT customer::text FROM orders)',
+    '{"_key":"ada"} {"_key":"bob"}',
+  ],
   ['SELECT _key FROM orders WHERE total > ALL (SELECT price FROM products)', '{"_key":"o1"} {"_key":"o3"}'],
   ['SELECT _key FROM orders WHERE total = ANY (SELECT price FROM products)', '{"_key":"o2"}'],
   ['SELECT _key FROM orders WHERE total <> ALL (SELECT lacking FROM products)', ''],
@@ -116,7 +119,7 @@ it.each([
     'UPPER(o.a)',
     'CAST(o.a AS TEXT)',
     'LOWER(o._key)',
-    'o._revision',
+    'o._content_type',
     'o._value',
     'TRIM(LOWER(TRIM(o.a)))',
   ].map((searched) => [
@@ -195,7 +198,7 @@ describe('large keyspaces', () => {
     await expect(cluster.page('SELECT 1 IN (SELECT n FROM big)')).rejects.toThrow(
       'more than 4096 distinct values',
     );
-    const long = `SELECT 1 IN (SELECT _key || '${'x'.repeat(100)}' FROM big WHERE n < 2000)`;
+    const long = `SELECT 'a' IN (SELECT _key || '${'x'.repeat(100)}' FROM big WHERE n < 2000)`;
     await expect(cluster.page(long)).rejects.toMatchObject({ code: 'HF_QUERY_TOO_LARGE' });
     const most = 'SELECT COUNT(*) FROM big WHERE tenth IN (SELECT n FROM big WHERE n < 4096)';
     expect(await cluster.all(most)).toEqual([{ count: 5000 }]);

@@ -29,12 +29,16 @@ function call(
   nowMs = NOW_MS,
   schema = TYPED_SCHEMA,
 ): void {
-  const bindings = { parameters: parseParameters(texts), nowMs, types: toFieldTypes(() => schema) };
+  const bindings = {
+    parameters: parseParameters({ parameters: texts }),
+    nowMs,
+    types: toFieldTypes(() => schema),
+  };
   const parsed = parseQuery(text);
   const filled = (cache.find(0, text) ?? cache.add(0, parsed))?.plan(bindings, pacing);
   if (filled === undefined) return;
-  const { statement, fields, times } = bindStatement(parsed, bindings);
-  expect([filled.fields, filled.times]).toEqual([fields, times]);
+  const { statement, fields, declared } = bindStatement(parsed, bindings);
+  expect([filled.fields, filled.declared]).toEqual([fields, declared]);
   expect(describePlan(filled.planned), `${text} with ${texts.join()}`).toEqual(
     describePlan(planStatement(text, statement)),
   );

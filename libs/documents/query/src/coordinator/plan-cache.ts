@@ -36,7 +36,8 @@ export interface FilledPlan extends Omit<BoundStatement, 'statement'> {
   readonly call: PreparedCall | undefined;
 }
 
-interface GenericPlan extends Omit<BoundStatement, 'statement'> {
+interface GenericPlan {
+  readonly found: Omit<BoundStatement, 'statement'>;
   readonly trace: BindingTrace;
   readonly template: Template<PlannedStatement>;
   readonly prepared: PreparedSelect | undefined;
@@ -125,7 +126,7 @@ export class CachedStatement {
     pacing.charge(TEXT_STEPS * text.length + chars);
     try {
       const types = trace.observe(bindings.types);
-      const { statement, fields, times } = bindStatement(this.parsed, { ...bindings, types, trace });
+      const { statement, ...found } = bindStatement(this.parsed, { ...bindings, types, trace });
       const planned = planGenerically(text, statement);
       const { steps } = planned.plan;
       pacing.charge(steps);
@@ -134,7 +135,7 @@ export class CachedStatement {
       const template = new Template(new Template(planned).map((traced) => trace.settle(traced)));
       const prepared =
         planned.kind === 'select' ? new PreparedSelect(template.body.plan, this.#counters) : undefined;
-      return { trace, template, prepared, fields, times, bytes };
+      return { trace, template, prepared, found, bytes };
     } catch (error) {
       // A placeholder costs as much as its largest value, so the call itself may be within the limits.
       if (error instanceof CostError) pacing.charge(STEPS_MAX);
@@ -145,7 +146,7 @@ export class CachedStatement {
 }
 
 function fill(
-  { trace, template, prepared, fields, times }: GenericPlan,
+  { trace, template, prepared, found }: GenericPlan,
   bindings: CallBindings,
   chars: number,
   pacing: Pacing,
@@ -156,8 +157,9 @@ function fill(
     values && {
       planned: completePlan(template.fill(values)),
       call: prepared && { prepared, values },
-      fields,
-      times,
+      fields: found.fields,
+      declared: found.declared,
+      columns: found.columns,
     }
   );
 }

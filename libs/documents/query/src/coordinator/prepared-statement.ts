@@ -53,7 +53,7 @@ export function toBindings({
   parameters,
   pinned,
 }: Pick<PreparedStatement, 'parameters' | 'pinned'>): Bindings & { readonly types: FieldTypes } {
-  return { parameters, nowMs: pinned.nowMs, types: toPinnedTypes(pinned.times, pinned.tables) };
+  return { parameters, nowMs: pinned.nowMs, types: toPinnedTypes(pinned) };
 }
 
 /** The rights are checked here, so that no error of the binder reveals a schema to others. @throws HoldfastError, QueryError, QueryRequestError */
@@ -75,7 +75,7 @@ export async function parseRequest(
   if (pacing.isOver) await pacing.wait();
   const known = cache?.find(tenant, text);
   pacing.charge(chars + (known === undefined ? TEXT_STEPS : 1) * text.length);
-  const parameters = parseParameters(texts);
+  const parameters = parseParameters(request);
   const parsed = known?.parsed ?? parseQuery(text);
   const unused = findUnusedParameter(parsed, texts.length);
   if (unused !== undefined)
@@ -95,10 +95,10 @@ export async function parseRequest(
 /** Binds a statement as an earlier request has. @throws QueryError, CostError */
 export async function bindPinned(
   request: ParsedRequest,
-  { nowMs, times, tables }: PinnedBindings,
+  { nowMs, times, types, tables }: PinnedBindings,
   pacing: Pacing,
 ): Promise<PreparedStatement> {
-  const prepared = { ...request, pinned: { nowMs, times, tables } };
+  const prepared = { ...request, pinned: { nowMs, times, types, tables } };
   return { ...prepared, bound: await bindCall(request, toBindings(prepared), pacing) };
 }
 
@@ -145,7 +145,7 @@ export async function bindCurrent(
   try {
     const binding = bindCall(request, { parameters, nowMs, types: toFieldTypes(schemaOf) }, pacing);
     const bound = binding instanceof Promise ? await binding : binding;
-    const { fields, times } = bound;
+    const { fields, declared } = bound;
     // An earlier revision can have rows of an earlier schema.
     const isHistorical = (scope.request.revision ?? 0) !== 0 && scope.transaction === undefined;
     const error = isHistorical ? undefined : findFieldError(parsed.text, fields, schemaOf);
@@ -157,7 +157,12 @@ export async function bindCurrent(
       granted.set(keyspace, { ...rows, keyspaceId });
       if (key !== undefined) tables.push({ keyspace, key: key.map(({ name, type }) => ({ name, type })) });
     }
-    return { ...request, granted, bound, pinned: { nowMs, times, ...(tables.length > 0 && { tables }) } };
+    return {
+      ...request,
+      granted,
+      bound,
+      pinned: { nowMs, ...declared, ...(tables.length > 0 && { tables }) },
+    };
   } catch (error) {
     if (isLatest || !(await isSchemaError(error, request, pacing))) throw error;
     return bindCurrent(request, scope, pacing, true);

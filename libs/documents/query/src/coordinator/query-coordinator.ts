@@ -163,6 +163,7 @@ export class QueryCoordinator implements StatementRunner {
     }
     return {
       ...page,
+      columns: page.plan === undefined ? prepared.bound.columns : undefined,
       reads: Math.floor(reads.total),
       ...(warnings.size > 0 && { warnings: [...warnings] }),
       ...(transaction && { transaction: transaction.effects }),

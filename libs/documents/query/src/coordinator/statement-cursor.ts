@@ -1,3 +1,4 @@
+import { VALUE_TYPES } from '@holdfast/expression';
 import { base64Url, crc32, decodeUtf8, fromBase64, keyText, utf8 } from '@holdfast/io';
 import { Consistency, HoldfastError, invalidCursor } from '@holdfast/wire';
 import { type PinnedBindings, QueryRequestError } from '../bind/bindings.ts';
@@ -71,8 +72,8 @@ export function decodeStatementCursor(request: StatementRequest): StatementCurso
 const PINNED_CHARS_MAX = 64 * 1024;
 
 /** Like a cursor, the text is not signed: a caller could as well write any time and any cast into the statement. */
-export function encodePinned({ nowMs, times, tables }: PinnedBindings): string {
-  return base64Url(utf8(JSON.stringify({ nowMs, times, tables })));
+export function encodePinned({ nowMs, times, types, tables }: PinnedBindings): string {
+  return base64Url(utf8(JSON.stringify({ nowMs, times, types, tables })));
 }
 
 /** @throws HoldfastError HF_BAD_REQUEST */
@@ -88,14 +89,22 @@ export function decodePinned(text: string | undefined): PinnedBindings | undefin
   }
 }
 
-function parsePinned({ nowMs, times, tables }: Readonly<Record<string, unknown>>): PinnedBindings {
+function parsePinned({ nowMs, times, types, tables }: Readonly<Record<string, unknown>>): PinnedBindings {
   if (!isCount(nowMs) || (nowMs as number) > TIME_MS_MAX)
     throw new QueryRequestError('its time is out of range');
   return {
     nowMs: nowMs as number,
     times: parseList(times, QUERY_CHARS_MAX).map(parseText),
+    ...(types !== undefined && { types: parseTypes(types) }),
     ...(tables !== undefined && { tables: parseList(tables, QUERY_CHARS_MAX).map(parseTable) }),
   };
+}
+
+function parseTypes(types: unknown): PinnedBindings['types'] {
+  const isType = (type: unknown): boolean => VALUE_TYPES.some((one) => type === one || type === `${one}[]`);
+  if (types === null || !Object.values(types as object).every(isType))
+    throw new QueryRequestError('a type is invalid');
+  return types as PinnedBindings['types'];
 }
 
 /** A forged key can only hide rows from its own statement. */

@@ -8,7 +8,7 @@ import type { ChangedRows, StatementPage, StatementRequest, TransactionState } f
 /** The most statements of one list. */
 export const LIST_STATEMENTS_MAX = 100;
 
-export type ListedStatement = Pick<StatementRequest, 'text' | 'parameters'>;
+export type ListedStatement = Pick<StatementRequest, 'text' | 'parameters' | 'parameterTypes'>;
 
 /** Statements of an interactive transaction. Each sees the pending writes, and those of the statements before it. */
 export interface ListPagesRequest extends CallOptions {
@@ -42,7 +42,7 @@ export interface ListFailure {
 }
 
 /** All rows of one statement. */
-export type ListedResult = Pick<StatementPage, 'rows' | 'changes' | 'warnings'>;
+export type ListedResult = Pick<StatementPage, 'rows' | 'columns' | 'changes' | 'warnings'>;
 
 /** After a failure, nothing has been applied. */
 export type ListEnding = { readonly results: readonly ListedResult[] } | { readonly failure: ListFailure };

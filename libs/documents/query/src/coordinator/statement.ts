@@ -8,13 +8,13 @@ import type {
   WriteMeter,
 } from '@holdfast/transport';
 import type { Consistency } from '@holdfast/wire';
+import type { Parameters } from '../bind/bindings.ts';
+import type { ResultColumn } from '../bind/result-columns.ts';
 import type { StatementKind } from '../change/plan-statement.ts';
 import type { PlanStep } from '../plan/explain.ts';
 
-export interface StatementRequest {
+export interface StatementRequest extends Parameters {
   readonly text: string;
-  /** Values of `$1`, `$2` …, each a JSON text. */
-  readonly parameters: readonly string[];
   /** The cursor of the previous page, for the same statement and parameters. */
   readonly cursor?: string | undefined;
   /**
@@ -175,6 +175,8 @@ export function sumOfChanges(before: ChangedRows | undefined, batch: ChangedRows
 export interface StatementPage {
   /** JSON objects. For a change: those of RETURNING. */
   readonly rows: readonly string[];
+  /** Those of the rows, in their order. Undefined for a statement that returns none. */
+  readonly columns?: readonly ResultColumn[] | undefined;
   /** The revision that all pages of a query show. For a change of rows: that of its writes. */
   readonly revision: Revision;
   /** The cursor for the next page; undefined on the last one. */

@@ -56,8 +56,7 @@ it.each([
   ["WHERE '2026-12-18' > ALL(days)", '1', '0'],
   ["WHERE ANY i IN COALESCE(items, []) SATISFIES i.at < '2026-12-18' END", '1', '0'],
   [", UNNEST(items) i WHERE i.at < '2026-12-18'", '1', '0'],
-  ["WHERE due IN (SELECT due FROM plain WHERE _key IN ('3', '4'))", '2 3', '3 4'],
-  ["WHERE due <> (SELECT due FROM plain WHERE _key = '4')", '', '0 1 2 3 5'],
+  ["WHERE due IN (SELECT due FROM plain WHERE _key = '3')", '2 3', '3'],
   ['ORDER BY due NULLS LAST', '1 2 3 0 6 4 5', '5 0 3 2 4 1 6'],
 ])('%s finds "%s" among times, and "%s" among text', async (rest, times, texts) => {
   expect([
@@ -90,7 +89,7 @@ describe.each(['typed', 'plain'])('in the keyspace %s', (keyspace) => {
     ['due IS NULL', '6'],
     ['due::timestamptz IS NULL', '4 5 6'],
     ["due::text = '2026-12-18'", '3'],
-    ["due LIKE '2026-12-17%'", '0'],
+    ["due::text LIKE '2026-12-17%'", '0'],
     ["days = ['2026-12-18']", '3'],
   ])('%s finds "%s"', async (where, keys) => {
     expect(await select(`SELECT _key FROM ${keyspace} WHERE ${where}`)).toBe(keys);
@@ -272,7 +271,7 @@ it('every access path finds the rows of a scan or fails like it, whatever the ty
       `${field()} ${operator()} ${bound()}`,
       `${field()} IN (${bound()}, ${bound()})`,
       `${field()} IS ${pick('NULL', 'MISSING')}`,
-      `${field()} LIKE '2026-12-18%'`,
+      `${field()}::text LIKE '2026-12-18%'`,
       `(${field()}, _key) > (${bound()}, '2')`,
       `${bound()} IN days`,
       `ANY i IN items SATISFIES i.at ${pick(`${operator()} ${bound()}`, 'IS NULL', 'IS NOT NULL')} END`,

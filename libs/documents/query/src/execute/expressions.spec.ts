@@ -37,7 +37,6 @@ it.each([
   ["{n: absent, 'a b': [absent, n]}", '{"a b":[null,7]}'],
   ['CAST(text AS INTEGER)', '12'],
   ['CAST(-n / 2 AS INT)', '-3'],
-  ["CAST('0x10' AS REAL)", 'null'],
   ['CAST(items[1] AS TEXT)', String.raw`"{\"q\":3}"`],
   ["'ΟΔΟΣΑ' ILIKE 'οδος%'", 'true'],
   ['TRUE OR COUNT(*) > 1', 'true'],
@@ -48,7 +47,6 @@ it.each([
   ["REPLACE('aaab aab', 'aab', '$&')", '"a$& $&"'],
   ["REPLACE('aaa', 'aa', '')", '"a"'],
   ["REPLACE('abc', '', 'x')", '"abc"'],
-  ["REPLACE('abc', 'b', 1)", 'null'],
   ["SPLIT_PART('a::b::c', '::', 2)", '"b"'],
   ["SPLIT_PART('a,b,c', ',', -1)", '"c"'],
   ["SPLIT_PART('a,b,c', ',', 4)", '""'],
@@ -74,7 +72,7 @@ it.each([
     makeRow(`k${day}`, { t: Date.UTC(year, 0, day + 1, 15) }),
   );
   const start = "TIME_MS(DATE_TRUNC('day', t, $1))";
-  const isRight = `DATE(${start}, $1) = DATE(t, $1) AND DATE(${start} - 1, $1) < DATE(t, $1)`;
+  const isRight = `DATE(TIME(${start}), $1) = DATE(t, $1) AND DATE(TIME(${start} - 1), $1) < DATE(t, $1)`;
   const rows = await runQuery(
     `SELECT COUNT(*) FROM k WHERE ${isRight}`,
     [new MemorySource(times)],

@@ -10,7 +10,7 @@ import {
 } from '@holdfast/expression';
 import { ORDERED_BYTES_MAX } from '@holdfast/index';
 import { compareBytes, type Kernels, type KeyInterval, keyText, pureKernels } from '@holdfast/io';
-import { castToTime } from '../bind/type-rules.ts';
+import { castToTime } from '../bind/types.ts';
 import {
   chooseAccess,
   formatAccessName,

@@ -136,7 +136,7 @@ describe.each(INDEXES.map((indexes, i) => [i, indexes] as const))('with the inde
 
   it('computes times and rounded numbers', async () => {
     const columns =
-      "TIME(TIME_MS('2026-12-18T01:00:00+01:00')) AS day, TIME_MS('18.12.2026') AS other, ROUND(age / 7, 2) AS weeks";
+      "TIME(TIME_MS('2026-12-18T01:00:00+01:00')) AS day, TIME_MS(name) AS other, ROUND(age / 7, 2) AS weeks";
     expect(await runQuery(`SELECT ${columns} FROM u WHERE name = 'Fay'`, sources)).toEqual([
       '{"day":"2026-12-18T00:00:00.000Z","other":null,"weeks":5.21}',
     ]);

@@ -17,7 +17,7 @@ import type { Token } from './token.ts';
 // The parser produces statements of `Syntax`, which depend on the text alone. The binder turns them into statements of `Expression`.
 
 /** A type after `::` or in `CAST`. */
-export type WrittenType = CastType | 'TIMESTAMPTZ' | 'DATE' | 'INTERVAL';
+export type WrittenType = CastType | 'DOUBLE' | 'TIMESTAMPTZ' | 'DATE' | 'INTERVAL';
 
 /** An expression as it is written, with its names resolved. The kinds that an `Expression` has too are described there. */
 export type Syntax = { readonly at: number } & (
@@ -25,7 +25,10 @@ export type Syntax = { readonly at: number } & (
   | { readonly kind: 'parameter'; readonly number: number }
   | ({ readonly kind: 'column'; readonly name: ColumnName } & Reference)
   | ({ readonly kind: 'path'; readonly path: JsonPath } & Reference)
-  | { readonly kind: 'variable'; readonly variable: number; readonly name: string }
+  | ({ readonly kind: 'variable'; readonly variable: number; readonly name: string } & Pick<
+      Reference,
+      'isExplicit'
+    >)
   | { readonly kind: 'member'; readonly operand: Syntax; readonly steps: readonly Step[] }
   | ({ readonly kind: 'quantifier'; readonly name: string; readonly condition: Syntax } & Quantified)
   /** `x > ALL(array)`. */
@@ -78,8 +81,10 @@ interface Reference {
   /** Undefined for the columns of `*`, and without FROM. */
   readonly keyspace?: string | undefined;
   readonly table?: number | undefined;
-  /** It begins with the name of its keyspace, so it is a column of the row even if the schema declares such a field. */
-  readonly isQualified?: boolean;
+  /** The name of its keyspace, if it begins with that. It is then a column of the row even if the schema declares such a field. */
+  readonly qualifier?: string | undefined;
+  /** It is written from `_value`, so the schema need not declare it. */
+  readonly isExplicit?: boolean;
 }
 
 interface Quantified {
@@ -234,8 +239,8 @@ export interface ParsedQuery extends QueryBlock {
   readonly rowColumns: ReadonlySet<ColumnName>;
   /** Outside of its subqueries. */
   readonly hasAggregates: boolean;
-  /** The fields after `REMOVE`. */
-  readonly removed: readonly Syntax[];
+  /** The fields that it sets, inserts or removes. */
+  readonly targets: readonly Syntax[];
   /** Each once. The target of a change is the first. */
   readonly keyspaces: readonly string[];
 }

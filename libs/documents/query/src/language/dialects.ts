@@ -80,7 +80,8 @@ export function isBareName({ kind, text }: Token): boolean {
 /** The names of types in `CAST`, as PostgreSQL, MySQL and SQLite spell them. */
 export const CAST_TYPES: ReadonlyMap<string, WrittenType> = new Map([
   ...words('INTEGER INT BIGINT SMALLINT SIGNED', 'INTEGER' as const),
-  ...words('NUMERIC DECIMAL NUMBER REAL FLOAT DOUBLE', 'NUMERIC' as const),
+  ...words('NUMERIC DECIMAL NUMBER', 'NUMERIC' as const),
+  ...words('DOUBLE REAL FLOAT', 'DOUBLE' as const),
   ...words('TEXT VARCHAR STRING', 'TEXT' as const),
   ...words('BOOLEAN BOOL', 'BOOLEAN' as const),
   ['TIMESTAMPTZ', 'TIMESTAMPTZ'],

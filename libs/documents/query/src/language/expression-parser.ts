@@ -411,7 +411,7 @@ export class ExpressionParser {
     const { kind, text } = tokens.peek();
     const type = kind === 'word' ? CAST_TYPES.get(text.toUpperCase()) : undefined;
     if (type === undefined)
-      return tokens.unexpected('INTEGER, NUMERIC, TEXT, BOOLEAN, TIMESTAMPTZ, DATE or INTERVAL');
+      return tokens.unexpected('INTEGER, NUMERIC, DOUBLE, TEXT, BOOLEAN, TIMESTAMPTZ, DATE or INTERVAL');
     if (!tokens.tookWords('DOUBLE', 'PRECISION')) tokens.take();
     if (tokens.isSymbol('('))
       tokens.fail(tokens.peek().at, 'a type has no length or precision: use ROUND or SUBSTRING');

@@ -119,7 +119,7 @@ class StatementParser {
     const {
       subqueries,
       parameters,
-      scope: { rowColumns, removed },
+      scope: { rowColumns, targets },
     } = this.#expressions;
     return {
       text: tokens.text,
@@ -129,7 +129,7 @@ class StatementParser {
       parameters,
       rowColumns,
       hasAggregates: this.#expressions.aggregates > 0,
-      removed,
+      targets,
       keyspaces: [...this.#keyspaces],
     };
   }

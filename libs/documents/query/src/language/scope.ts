@@ -19,8 +19,8 @@ const EXCLUDED = 'excluded';
 export class Scope {
   /** The columns of rows that the statement has named so far, also in its subqueries. */
   readonly rowColumns: Set<ColumnName>;
-  /** The fields after `REMOVE`. */
-  readonly removed: Syntax[] = [];
+  /** The fields that the statement changes. */
+  readonly targets: Syntax[] = [];
   readonly #tokens: TokenStream;
   #keyspace: string | undefined;
   #alias: string | undefined;
@@ -145,7 +145,7 @@ export class Scope {
     if (variable >= UNNEST_VARIABLES && variable < this.#outerVariables)
       this.#tokens.fail(at, `an aggregate is computed over rows, and cannot use the element ${first}`);
     if (variable !== -1) {
-      const element: Syntax = { kind: 'variable', at, variable, name: first };
+      const element = { kind: 'variable', at, variable, name: first } as const;
       const isRow = this.#hasExcluded && variable === UnnestVariable.element;
       return isRow ? this.#ofExcluded(element, rest) : toMember(element, rest);
     }
@@ -161,7 +161,8 @@ export class Scope {
       at,
       ...table,
       keyspace: this.#joined.get(table.table) ?? this.#keyspace,
-      isQualified,
+      qualifier: isQualified ? text : undefined,
+      isExplicit: first === '_value',
     };
     if (isColumn(first)) {
       if (rest.length > 0)
@@ -181,7 +182,7 @@ export class Scope {
   }
 
   /** The variable is the proposed document, but `excluded` is a row, whose columns are `_key` and `_value`. */
-  #ofExcluded(document: Syntax, steps: readonly Step[]): Syntax {
+  #ofExcluded(document: Syntax & { readonly kind: 'variable' }, steps: readonly Step[]): Syntax {
     const { at } = document;
     const [first, ...rest] = steps;
     const column = String(first).toLowerCase();
@@ -193,7 +194,7 @@ export class Scope {
         at,
         `names are case-sensitive: write excluded.${column}, or excluded._value.${String(first)} for the field of that name`,
       );
-    if (first === '_value') return toMember(document, rest);
+    if (first === '_value') return toMember({ ...document, isExplicit: true }, rest);
     if (first === '_key' && rest.length === 0) return { kind: 'column', at, name: '_key' };
     return this.#tokens.fail(
       at,
@@ -217,7 +218,7 @@ export class Scope {
       );
     if (field.kind !== 'path') this.#tokens.fail(at, `${clause} takes positions from 0, and no [*]`);
     if (field.path.length === 0) this.#tokens.fail(at, `${clause} changes fields of a document: name one`);
-    if (clause === 'REMOVE') this.removed.push(field);
+    this.targets.push(field);
     return field.path;
   }
 

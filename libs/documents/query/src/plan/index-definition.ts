@@ -1,10 +1,8 @@
-import { ALL_ELEMENTS } from '@holdfast/expression';
 import {
   checkFields,
   DefinitionError,
   type DefinitionJson,
   encodeDefinition,
-  formatPath,
   type IndexFields,
   parseIndexField,
 } from '@holdfast/index';
@@ -33,15 +31,15 @@ export function compileIndexDefinition(
           toFieldTypes(() => schema),
         );
   const paths = named.map(({ path, steps = [] }) => [...path, ...steps]);
-  const forbidden = [...paths, ...(condition?.fields.map(({ steps }) => steps) ?? [])].find(
-    (steps) => !schema.allows(steps),
-  );
-  if (forbidden !== undefined)
-    throw new DefinitionError(`the schema of ${keyspace} allows no field ${formatPath(forbidden)}`);
+  const checked = paths.filter((_, i) => parseIndexField(written.fields[i].slice(1)).path[0] !== '_value');
+  for (const steps of [...checked, ...(condition?.fields.map((field) => field.steps) ?? [])]) {
+    const problem = schema.findNameProblem(steps);
+    if (problem !== undefined) throw new DefinitionError(`the schema of ${keyspace} ${problem}`);
+  }
   const fields = named.map((field, i): IndexFields[number] => {
+    const type = schema.findType(paths[i]);
     // An index has the elements of an array too.
-    const isTime =
-      schema.isTime(paths[i]) || (field.steps === undefined && schema.isTime([...paths[i], ALL_ELEMENTS]));
+    const isTime = type === 'time' || (type === 'time[]' && field.steps === undefined);
     return isTime && field.functions === undefined ? { ...field, collation: 'time' } : field;
   });
   return encodeDefinition({ fields, where: condition?.where });

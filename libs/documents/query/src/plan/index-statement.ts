@@ -87,6 +87,7 @@ function parseField(
   // The types of the schema are added when the index is created.
   const binder = new ExpressionBinder(tokens.text, { parameters: [], nowMs: undefined, types: undefined });
   const expression = binder.bind(parser.expression());
+  const isExplicit = binder.fields.fields.length === 0;
   const field =
     toIndexField(expression) ??
     tokens.fail(
@@ -98,7 +99,7 @@ function parseField(
   return {
     path: formatIndexField({
       ...field,
-      path: toWrittenPath(field.path, keyspace),
+      path: isExplicit ? ['_value', ...field.path] : toWrittenPath(field.path, keyspace),
     }),
     order,
   };

@@ -12,7 +12,7 @@ import {
 import { formatPath } from '@holdfast/index';
 import { isConstant } from '../bind/expression-builder.ts';
 import { formatExpression } from '../bind/format-expression.ts';
-import { castToTime, withType } from '../bind/type-rules.ts';
+import { castToTime, withType } from '../bind/types.ts';
 import type { JoinedKeyspace, JoinedTable, JoinStatement } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
 import { type CheckedSide, toCheckedSide, toMismatchCondition } from './join-mismatch.ts';

@@ -14,8 +14,9 @@ import {
   WorkBudget,
 } from '@holdfast/expression';
 import { formatPath, type JsonPath } from '@holdfast/index';
-import { findElementType, withType } from '../bind/type-rules.ts';
-import { EVERYTHING, type SelectItem, type SelectStatement } from '../language/ast.ts';
+import { listEverything } from '../bind/result-columns.ts';
+import { withType } from '../bind/types.ts';
+import { type SelectItem, type SelectStatement } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
 import { formatCollatedName } from './indexed-expression.ts';
 
@@ -153,13 +154,6 @@ const ROW_AND_POSITION: readonly Expression[] = [
   { kind: 'column', at: 0, name: KEY_BYTES },
   { kind: 'variable', at: 0, variable: UnnestVariable.position, name: 'position' },
 ];
-
-export function listEverything({ unnest }: SelectStatement): readonly SelectItem[] {
-  if (unnest === undefined) return EVERYTHING;
-  const { name, array } = unnest;
-  const element: Expression = { kind: 'variable', at: 0, variable: UnnestVariable.element, name };
-  return [...EVERYTHING, { name, expression: withType(element, findElementType(array)) }];
-}
 
 /** A field that the condition compares with one value does not change the order, but it would hide that an index has it. */
 function withoutFixedItems(
@@ -302,7 +296,8 @@ class SlotMaker {
   /** Expressions with the same shape have the same value. A long text is replaced by its number, so that it is not copied. */
   #describeShape(expression: Expression): string {
     return JSON.stringify(expression, (name, value: unknown) => {
-      if (name === 'at') return undefined;
+      // Any other type follows from the operands.
+      if (name === 'at' || (name === 'type' && value !== 'time')) return undefined;
       // The name of a column has the type of that column, even where it turns out to be a grouped field.
       if ((value as Expression | undefined)?.kind === 'path')
         return { ...(value as Expression), type: undefined };

@@ -132,7 +132,7 @@ it('every condition refuses a field that the schema forbids', () =>
         }),
     ];
     await admin.schemas.set('t', strict);
-    for (const use of uses) await expect(use()).rejects.toThrow('allows no field stauts');
+    for (const use of uses) await expect(use()).rejects.toThrow('has no field stauts');
     await admin.schemas.set('t', { ...strict, additionalProperties: true });
     for (const use of uses.toReversed().slice(1)) await use();
   }));

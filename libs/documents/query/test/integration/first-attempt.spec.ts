@@ -151,9 +151,7 @@ describe('a repetition', () => {
     await within(client.statements.page(request));
     await within(client.schemas.set('narrowed', { properties: { n: {} }, additionalProperties: false }));
     await cluster.pass(3000);
-    await expect(within(client.statements.page(withKey(request.text)))).rejects.toThrow(
-      'allows no field old',
-    );
+    await expect(within(client.statements.page(withKey(request.text)))).rejects.toThrow('has no field old');
     expect((await within(client.statements.page(request))).rows).toEqual(['{"n":1}']);
   });
 });

@@ -126,7 +126,7 @@ it('obeys the schemas of its source and of its target', () =>
     await client.schemas.set('users', { properties: { mail: {}, n: {} }, additionalProperties: false });
     await client.schemas.set('copy', { required: ['n'] });
     await expect(client.query('INSERT INTO copy (_key, n) SELECT _key, m FROM users').all()).rejects.toThrow(
-      'allows no field m',
+      'has no field m',
     );
     await expect(client.query('INSERT INTO copy SELECT * FROM users').all()).rejects.toMatchObject({
       code: 'HF_SCHEMA_VIOLATION',

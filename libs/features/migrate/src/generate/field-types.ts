@@ -1,5 +1,10 @@
 import { DefinitionError } from '@holdfast/index';
-import { compileIndexDefinition, type KeyspaceSchema, toKeyspaceSchema } from '@holdfast/query';
+import {
+  compileIndexDefinition,
+  forStoredDefinitions,
+  type KeyspaceSchema,
+  toKeyspaceSchema,
+} from '@holdfast/query';
 import { createDefinition, SchemaError } from '@holdfast/schema';
 import { badRequest } from '@holdfast/wire';
 import { ANY_MEMBER, type Shapes } from './schema-shape.ts';
@@ -39,7 +44,9 @@ export function listUntypedTimes(
 ): readonly string[] {
   if (model === undefined || model === running) return [];
   const [declared, actual] = [model, running].map(compile);
-  const paths = shapes.listTimes(model).filter((path) => declared.isTime(path) && !actual.isTime(path));
+  const paths = shapes
+    .listTimes(model)
+    .filter((path) => declared.findType(path) === 'time' && actual.findType(path) !== 'time');
   return paths.map((path) =>
     formatSubject(
       keyspace,
@@ -50,9 +57,9 @@ export function listUntypedTimes(
 
 function compile(schema: string | undefined): KeyspaceSchema {
   try {
-    // As in the cluster's check for retyped indexes, a member such as `_key` makes no condition ambiguous.
-    const types = toKeyspaceSchema(schema === undefined ? undefined : createDefinition(schema), false);
-    return { ...types, declares: () => false };
+    return forStoredDefinitions(
+      toKeyspaceSchema(schema === undefined ? undefined : createDefinition(schema)),
+    );
   } catch (error) {
     throw error instanceof SchemaError
       ? badRequest(`a generated schema is invalid: ${error.message}`)

@@ -386,6 +386,20 @@ it('adopts a migration that is marked as applied, and never repeats one because 
   });
 });
 
+it('takes a new text for an applied migration that is marked as applied, and does not run it again', async () => {
+  const world = new World();
+  const edited = { '1_add.sql': 'UPDATE t SET _value.n = _value.n + 1 WHERE TRUE' };
+  await world.run(async () => {
+    await world.fill();
+    await world.migrate(INCREMENT);
+    await expect(world.migrate(edited)).rejects.toThrow('holdfast migrate resolve --applied 1');
+    for (const other of [{ '1_other.sql': edited['1_add.sql'] }, { '1_add.sql': 'DELETE FROM u WHERE TRUE' }])
+      await expect(world.resolve(other, { applied: [1] })).rejects.toThrow('has changed');
+    await world.resolve(edited, { applied: [1] });
+    expect([await world.migrate(edited), await world.countByN()]).toEqual([0, [{ n: 1, c: ROWS }]]);
+  });
+});
+
 it('stops at a row that fails, and continues with a repaired row or an accepted edit', async () => {
   const world = new World();
   const t = world.client.keyspace('t');
@@ -559,7 +573,7 @@ it('names only the row that violates a schema or a unique index', async () => {
   const { client } = world;
   await world.run(async () => {
     await world.fill();
-    const rules = `CREATE UNIQUE INDEX u ON t (u); ALTER KEYSPACE t SET SCHEMA '{"properties": {"z": {"minimum": 1}}}' NOT VALID`;
+    const rules = `CREATE UNIQUE INDEX u ON t (u); ALTER KEYSPACE t SET SCHEMA '{"properties": {"z": {"minimum": 1}}, "additionalProperties": true}' NOT VALID`;
     await world.migrate({ '0.sql': rules });
     await client.query("UPDATE t SET u = 703 WHERE _key = 'k1000'");
     // The rows are in two ranges.
@@ -655,7 +669,10 @@ it.each([
   });
 });
 
-const AT_IS_TIME = { properties: { at: { type: 'string', format: 'date-time' } } };
+const AT_IS_TIME = {
+  properties: { at: { type: 'string', format: 'date-time' } },
+  additionalProperties: true,
+};
 
 it.each([
   ['keeps the time and the types of its first batch', '', { dated: 6, times: 1 }],
@@ -687,7 +704,7 @@ it('renames a field between strict schemas, and refuses one that the schema lack
   const strict = (field: string): string =>
     `ALTER KEYSPACE t SET SCHEMA '{"properties": {"n": {}, "${field}": {}}, "additionalProperties": false}'`;
   const files = {
-    '1.sql': `${strict('i')}; ${strict('j')} NOT VALID; UPDATE t SET j = i REMOVE i WHERE i IS NOT NULL; ${strict('j')}`,
+    '1.sql': `${strict('i')}; ${strict('j')} NOT VALID; UPDATE t SET j = _value.i REMOVE _value.i WHERE _value.i IS NOT NULL; ${strict('j')}`,
   };
   await world.run(async () => {
     await world.fill();
@@ -704,7 +721,7 @@ it('divides a keyspace whose schema declares _key, for a caller who cannot scan 
   const { client } = world;
   await world.run(async () => {
     await world.fill();
-    await client.schemas.set('t', { properties: { _key: {}, _value: {} } });
+    await client.schemas.set('t', { properties: { _key: {}, _value: {} }, additionalProperties: true });
     const limited = world.cluster.connect(1);
     const execute: DirectClient['execute'] = (operation) =>
       operation.kind === OpKind.scan && operation.keyspace === 't'

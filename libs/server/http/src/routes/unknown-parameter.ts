@@ -1,5 +1,5 @@
 import { HoldfastError } from '@holdfast/wire';
-import { nearestName } from '@holdfast/service';
+import { nearestName } from '@holdfast/io';
 
 /** Longest part of an unknown name in the error message, in characters. */
 const SHOWN_MAX = 64;

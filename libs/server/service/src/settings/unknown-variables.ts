@@ -1,4 +1,4 @@
-import { nearestName } from './nearest-name.ts';
+import { nearestName } from '@holdfast/io';
 
 const PREFIX = 'HOLDFAST_';
 /** Variables of all programs of Holdfast, without `HOLDFAST_`. A process ignores those of other programs. */

@@ -45,7 +45,7 @@ import {
   readIndexStates,
   readIndexVerification,
 } from '@holdfast/wire';
-import { type KeyspaceSchema, NO_SCHEMA, toKeyspaceSchema } from '@holdfast/query';
+import { forStoredDefinitions, type KeyspaceSchema, NO_SCHEMA, toKeyspaceSchema } from '@holdfast/query';
 import { createDefinition } from '@holdfast/schema';
 import { dropPages } from '../keyspaces/drop-pages.ts';
 import { estimateInRanges } from '../keyspaces/sizes.ts';
@@ -110,7 +110,9 @@ export class IndexAdmin implements DirectIndexes {
     { schema, checksTypes }: { readonly schema: string | undefined; readonly checksTypes: boolean },
     ...[keyspace, name, fields, options]: Parameters<DirectIndexes['create']>
   ): Promise<void> {
-    const future = toKeyspaceSchema(schema === undefined ? undefined : createDefinition(schema), false);
+    const future = forStoredDefinitions(
+      toKeyspaceSchema(schema === undefined ? undefined : createDefinition(schema)),
+    );
     await retryOnChange(() => this.#ensure(keyspace, name, fields, options, future, checksTypes));
   }
 
@@ -137,7 +139,7 @@ export class IndexAdmin implements DirectIndexes {
       fields,
       where,
       keyspaceName,
-      isNew ? schema : { ...schema, allows: () => true },
+      isNew ? schema : forStoredDefinitions(schema),
     );
     const isWanted = (record: IndexRecord): boolean =>
       record.keyspace === id &&

@@ -14,5 +14,5 @@ it.each([
       recordDefinition([a], undefined, 'k', schema),
       recordDefinition([b], undefined, 'k', schema),
     );
-  expect([isSame(NO_SCHEMA), isSame({ ...NO_SCHEMA, isTime: () => true })]).toEqual([without, declared]);
+  expect([isSame(NO_SCHEMA), isSame({ ...NO_SCHEMA, findType: () => 'time' })]).toEqual([without, declared]);
 });

@@ -36,7 +36,13 @@ import {
   keyspaceNotFound,
   OpKind,
 } from '@holdfast/wire';
-import { affectsBinding, type FieldTypes, toFieldTypes, toKeyspaceSchema } from '@holdfast/query';
+import {
+  affectsBinding,
+  type FieldTypes,
+  forStoredDefinitions,
+  toFieldTypes,
+  toKeyspaceSchema,
+} from '@holdfast/query';
 import {
   checkNotRestoring,
   ClusterRecords,
@@ -71,8 +77,8 @@ const APPLYING = 'the change of the schema is being applied';
 export interface SchemaUsers {
   /** The schema cache of this client. */
   readonly cache: Pick<SchemaCache, 'clear'>;
-  /** The name of a feed of the keyspace whose condition would mean something else with these types. */
-  findRetypedFeed(keyspace: string, types: FieldTypes, options: CallOptions): Promise<string | undefined>;
+  /** The names of the feeds of the keyspace whose conditions would mean something else with these types. */
+  listRetypedFeeds(keyspace: string, types: FieldTypes, options: CallOptions): Promise<readonly string[]>;
 }
 
 /**
@@ -210,7 +216,7 @@ export class SchemaAdmin implements DirectSchemas {
       const isSame = current?.text === definition?.text && (key === undefined || current?.key !== undefined);
       if (isSame && before === undefined) return;
       const canRetype = !isSame && owner !== undefined && [current, definition].some(affectsBinding);
-      const users = canRetype ? await this.#refuseRetyping(owner, definition, options) : undefined;
+      const users = canRetype ? await this.#refuseRetyping(owner, current, definition, options) : undefined;
       const record = { keyspace, definition, previous: version === undefined ? previous : current };
       const stored = isSame ? before : await this.#record(record, before, options, users);
       if (stored === undefined) continue;
@@ -229,26 +235,31 @@ export class SchemaAdmin implements DirectSchemas {
    */
   async #refuseRetyping(
     { id, name }: Pick<KeyspaceInfo, 'id' | 'name'>,
-    definition: SchemaDefinition | undefined,
+    current: SchemaDefinition | undefined,
+    next: SchemaDefinition | undefined,
     options: CallOptions,
   ): Promise<RecordCheck> {
     const key = schemaUsersKey(id);
     const { revision = 0 } = (await new ClusterRecords(this.#transport, () => true).read(key, options)) ?? {};
-    const schema = { ...toKeyspaceSchema(definition, false), declares: () => false };
     const indexes = await new ClusterRecords(this.#transport, decodeIndexRecord).list(
       indexRecordInterval(id),
       options,
     );
-    const index = indexes.find(({ record }) => record.state !== 'dropping' && isRetypedIndex(record, schema));
-    const feed = index
-      ? undefined
-      : await this.#users.findRetypedFeed(
-          name,
-          toFieldTypes(() => schema),
-          options,
-        );
-    if (index === undefined && feed === undefined) return { key, revision };
-    const user = index ? `the index ${index.record.name}` : `the feed ${feed}`;
+    const listRetyped = async (definition: SchemaDefinition | undefined): Promise<readonly string[]> => {
+      const schema = forStoredDefinitions(toKeyspaceSchema(definition));
+      const types = toFieldTypes(() => schema);
+      return [
+        ...indexes
+          .filter(({ record }) => record.state !== 'dropping' && isRetypedIndex(record, schema))
+          .map(({ record }) => `the index ${record.name}`),
+        ...(await this.#users.listRetypedFeeds(name, types, options)).map((feed) => `the feed ${feed}`),
+      ];
+    };
+    const retyped = await listRetyped(next);
+    // A definition of an earlier release can be one that the type checker refuses with either schema.
+    const unaffected = retyped.length === 0 ? [] : await listRetyped(current);
+    const user = retyped.find((one) => !unaffected.includes(one));
+    if (user === undefined) return { key, revision };
     const detail = `this would change whether ${user} compares a field as text or as a time: drop it first, or replace it by one with ::timestamptz after that field`;
     throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
   }

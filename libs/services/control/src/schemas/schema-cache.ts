@@ -95,7 +95,7 @@ export class SchemaCache implements SchemaCatalog {
     return pending.schema.catch(() => this.#renew(name, own, Math.max(1, endsAtMs - clock.monotonicMs())));
   }
 
-  /** Only `meta` knows whether all rows are valid. Without it, the fields of a statement go unchecked. */
+  /** Without `meta`, the result is the leased schema, which has no revision. */
   async #getLatest(request: SchemaRequest, deadlineMs: number): Promise<KeyspaceSchema> {
     const [leased, recorded] = await Promise.all([
       this.get({ ...request, isLatest: false }),
@@ -103,7 +103,7 @@ export class SchemaCache implements SchemaCatalog {
         if (!(error instanceof HoldfastError)) throw error;
       }),
     ]);
-    return recorded ?? { ...leased, allows: () => true, revision: undefined };
+    return recorded ?? { ...leased, revision: undefined };
   }
 
   async #renew(name: string, request: SchemaRequest, deadlineMs: number): Promise<KeyspaceSchema> {
@@ -145,7 +145,6 @@ export class SchemaCache implements SchemaCatalog {
     });
   }
 
-  /** It assumes that all rows are valid, because a refusal of a field is confirmed anyway. */
   async #readRange(
     { keyspace, key: wanted, consistency }: SchemaRequest,
     deadlineMs: number,
@@ -163,7 +162,7 @@ export class SchemaCache implements SchemaCatalog {
     };
     const { value, keyspaceId } = await execute(this.#transport, operation, asIs, undefined);
     const change = value.length === 0 ? undefined : decodeSchemaChange(value);
-    return { ...toKeyspaceSchema(change?.definition, true), keyspaceId };
+    return { ...toKeyspaceSchema(change?.definition), keyspaceId };
   }
 
   async #readRecord(keyspace: SchemaRequest['keyspace'], deadlineMs: number): Promise<KeyspaceSchema> {
@@ -186,7 +185,7 @@ export async function readRecordedSchema(
   const records = new ClusterRecords(transport, decodeSchemaRecord);
   const { record, revision = 0 } = (await records.read(schemaRecordKey(keyspace), options)) ?? {};
   return {
-    ...toKeyspaceSchema(record?.definition, record?.findings?.invalidRows === 0),
+    ...toKeyspaceSchema(record?.definition),
     keyspaceId: keyspace,
     revision,
   };

@@ -136,15 +136,17 @@ export class Feeds {
     return { feeds: records.map((record) => toInfo(record, uptime, nowMs)), next };
   }
 
-  /** The name of a feed whose condition would mean something else with these types. */
-  async findRetyped(keyspace: string, types: FieldTypes, call: Call): Promise<string | undefined> {
+  /** The names of the feeds whose conditions would mean something else with these types. */
+  async listRetyped(keyspace: string, types: FieldTypes, call: Call): Promise<readonly string[]> {
     const { records } = await this.#producers.list({ keyspace, limit: FEED_KIND.perKeyspaceMax }, call);
-    return records.find(
-      ({ definition: { where: text, program } }) =>
-        text !== undefined &&
-        program !== undefined &&
-        isRetyped(utf8(program), { text, parameters: [] }, keyspace, types),
-    )?.name;
+    return records
+      .filter(
+        ({ definition: { where: text, program } }) =>
+          text !== undefined &&
+          program !== undefined &&
+          isRetyped(utf8(program), { text, parameters: [] }, keyspace, types),
+      )
+      .map(({ name }) => name);
   }
 
   /** Compiles the condition of a new feed, whose transaction then requires that the schema is unchanged: see {@link schemaUsersKey}. */

@@ -445,6 +445,13 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
       'DELETE FROM k WHERE o.x IS NULL AND NOT n = 1',
     ].flatMap((text) => ['0', '1', '2'].map((key) => statement(text, [key]))),
   ],
+  durations: [
+    put(['{"d":"PT90M"}', '{"d":"-P1DT0.0000005S"}', '{"d":"1 day 02:30:00"}', '{"d":"P1M"}', '{"d":5}']),
+    ...['0', '1', '2', '3', '4'].map((key) =>
+      statement('UPDATE k SET ms = d::interval, twice = DURATION(2 * d::interval) WHERE TRUE', [key]),
+    ),
+    condition("d::interval > '1 hour'", ['0', '1', '2']),
+  ],
   'increments of decimals': [
     setSchema(
       '{"properties":{"d":{"$ref":"#/$defs/d"},"list":{"items":{"anyOf":[{"$ref":"#/$defs/d"},{"type":"null"}]}},"map":{"additionalProperties":{"format":"decimal"}}},"$defs":{"d":{"type":"number","format":"decimal"}}}',

@@ -58,7 +58,14 @@ const JSON_TYPE = 'application/json';
 /** The fields `t` and `u`, and the elements of `ts`, are declared as times. */
 const SCHEMA: KeyspaceSchema = {
   ...NO_SCHEMA,
-  isTime: ([name, ...rest]) => (name === 'ts' ? rest.length === 1 : name === 't' || name === 'u'),
+  findType: ([name, ...rest]) =>
+    name === 'ts'
+      ? rest.length === 1
+        ? 'time'
+        : 'time[]'
+      : name === 't' || name === 'u'
+        ? 'time'
+        : undefined,
 };
 const TYPES = toFieldTypes(() => SCHEMA);
 

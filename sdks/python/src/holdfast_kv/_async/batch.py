@@ -44,6 +44,7 @@ from .._protocol import (
 )
 from .._results import Counted, Patched, Swapped
 from .._retries import backoff_ms, final_outcome, is_refusal
+from .._sql_types import encode_parameters
 from .._updates import Patch, encode_patch, encode_update
 from .._window import KEY_COST
 from .bulk import UNSENT, AsyncBulkCall, Entry
@@ -63,7 +64,7 @@ _OF_THE_REQUEST = {
     "HF_KEY_TOO_LARGE",
     "HF_VALUE_TOO_LARGE",
 }
-_CONDITIONS = ("if_revision", "if_absent", "if_exists", "where", "parameters", "return_existed")
+_CONDITIONS = ("if_revision", "if_absent", "if_exists", "where", "return_existed")
 
 
 class KeyspaceLike(Protocol[T]):
@@ -193,6 +194,8 @@ class AsyncBatch(Builder):
         if "context" in options:
             raise bad_request("a write with a context cannot be part of a batch")
         members |= snapshot({name: options[name] for name in _CONDITIONS if name in options})
+        if "parameters" in options:
+            members |= encode_parameters(options["parameters"])
         members["idempotency_key"] = options.get("idempotency_key", secrets.token_hex(16))
         if "fence" in options:
             members["fence"] = fence_members(options["fence"])

@@ -7,7 +7,7 @@ from .. import _shapes as shapes
 from .._errors import HoldfastError
 from .._options import PreparedMessage, Statement
 from .._protocol import Request, present
-from .._results import StatementResult, TransactResult
+from .._results import StatementResult, TransactResult, list_columns
 from .query import _statement, _writes, check_numbers
 from .transport import AsyncTransport
 
@@ -36,7 +36,10 @@ async def transact(
     response = await transport.send(request, shapes.LIST_RESULT)
     results = [
         StatementResult(
-            result["rows"], result.get("changes", {}).get("changed", 0), result.get("warnings", [])
+            result["rows"],
+            result.get("changes", {}).get("changed", 0),
+            result.get("warnings", []),
+            list_columns(result),
         )
         for result in response.json["results"]
     ]

@@ -5,11 +5,12 @@ from collections.abc import AsyncIterator, Sequence
 from typing import Any, Generic, TypeVar
 
 from .. import _shapes as shapes
-from .._codecs import check_finite, readable, snapshot, to_model
+from .._codecs import check_finite, readable, to_model
 from .._errors import HoldfastError, bad_request
 from .._model_fields import load_row
 from .._protocol import PAGE_ROWS_MAX, Request, positive, present, with_read_options
-from .._results import Changes, QueryPage, statement_error
+from .._results import Changes, Column, QueryPage, list_columns, statement_error
+from .._sql_types import convert_durations, encode_parameters
 from .._unknown_members import carry_unknown
 from .pagination import AsyncRows
 from .transport import AsyncTransport
@@ -33,9 +34,7 @@ def _writes(text: str) -> bool:
 
 
 def _statement(text: str, parameters: Sequence[Any]) -> dict[str, Any]:
-    if not isinstance(parameters, list | tuple):
-        raise bad_request("the parameters must be a list or a tuple")
-    return {"query": text, "parameters": snapshot(parameters)}
+    return {"query": text} | encode_parameters(parameters)
 
 
 def check_numbers(rows: list[dict[str, Any]]) -> None:
@@ -71,6 +70,8 @@ class AsyncQuery(Generic[T]):
         self._start: str = options.get("cursor", "")
         self.revision: int | None = None
         """The revision of the rows, after the first page."""
+        self.columns: list[Column] = []
+        """The names and types of the columns in their order, after the first page."""
         self.warnings: list[str] = []
         """Hints of the gateway about conditions that are probably mistakes."""
 
@@ -109,6 +110,7 @@ class AsyncQuery(Generic[T]):
             raise bad_request("EXPLAIN has no rows: call plan() for its result")
         rows = page["rows"]
         if self._model is not Any:
+            convert_durations(self._model, page.get("columns", []), rows)
             rows = [self._to_model(row) for row in rows]
         return QueryPage(rows, page.get("cursor"), page["revision"])
 
@@ -123,6 +125,7 @@ class AsyncQuery(Generic[T]):
         page = await self._send(body)
         check_numbers(page["rows"])
         self.revision = page["revision"]
+        self.columns = list_columns(page)
         self.warnings += [warning for warning in page.get("warnings", []) if warning not in self.warnings]
         return page
 

@@ -8,7 +8,7 @@ from .. import _shapes as shapes
 from .._errors import HoldfastError
 from .._options import PreparedMessage, Statement
 from .._protocol import Request, present
-from .._results import StatementResult, TransactResult
+from .._results import StatementResult, TransactResult, list_columns
 from .query import _statement, _writes, check_numbers
 from .transport import Transport
 
@@ -37,7 +37,10 @@ def transact(
     response = transport.send(request, shapes.LIST_RESULT)
     results = [
         StatementResult(
-            result["rows"], result.get("changes", {}).get("changed", 0), result.get("warnings", [])
+            result["rows"],
+            result.get("changes", {}).get("changed", 0),
+            result.get("warnings", []),
+            list_columns(result),
         )
         for result in response.json["results"]
     ]

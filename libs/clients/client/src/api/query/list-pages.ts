@@ -38,9 +38,17 @@ export async function readListPages(
     const send = (state: TransactionState): Promise<StatementPage> => {
       const deadlineMs = Math.ceil(endsAtMs - clock.monotonicMs());
       if (deadlineMs <= 0) throw new HoldfastError('HF_DEADLINE_EXCEEDED');
-      const { text, parameters } = statement;
+      const { text, parameters, parameterTypes } = statement;
       const at = revision === 0 ? undefined : revision;
-      return runner.page({ text, parameters, revision: at, transaction: state, deadlineMs, signal });
+      return runner.page({
+        text,
+        parameters,
+        parameterTypes,
+        revision: at,
+        transaction: state,
+        deadlineMs,
+        signal,
+      });
     };
     const state = selectWrites(pending, [statement], { isChecked, isPartial: isPartial || undefined });
     const page = await send(state);

@@ -159,14 +159,14 @@ async function runStatements(
         throw new HoldfastError('HF_QUERY_TOO_LARGE', { detail });
       }
       rows.push(...page.rows);
-      if (page.cursor === undefined) return { rows, changes: page.changes, warnings: page.warnings };
+      if (page.cursor === undefined)
+        return { rows, columns: page.columns, changes: page.changes, warnings: page.warnings };
     }
   };
 
   while (results.length < request.statements.length) {
     const next = request.statements.slice(results.length, results.length + CONCURRENT_STATEMENTS_MAX);
-    const started = next.map(({ text, parameters, expect }, i) => {
-      const statement = { text, parameters };
+    const started = next.map(({ expect, ...statement }, i) => {
       const pages = runner.createRunner(statement, `statements.${results.length + i}`);
       return { statement, expect, pages, first: pages.page(statement) };
     });

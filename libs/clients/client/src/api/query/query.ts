@@ -1,20 +1,21 @@
 import { asError, type Revision } from '@holdfast/io';
-import { parseExactJson, stringifyExactJson } from '@holdfast/json';
+import { parseExactJson } from '@holdfast/json';
 import {
   type ChangedRows,
   classifyStatement,
+  type ResultColumn,
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
   sumOfChanges,
 } from '@holdfast/query';
-import { describe } from '@holdfast/transport';
 import { badRequest, Consistency, HoldfastError } from '@holdfast/wire';
 import type { QueryOptions } from '../options.ts';
 import { idempotencyKeyBytes } from '../idempotency-key.ts';
 import { QUERY } from '../arguments/generated/signatures.ts';
 import { checkMethods } from '../arguments/signature.ts';
-import { containsStatement, type Statement } from './sql-template.ts';
+import { encodeParameters } from './parameters.ts';
+import type { Statement } from './sql-template.ts';
 import { StatementError, UnreadableRowsError } from './statement-error.ts';
 import { readRevision } from '../read-revision.ts';
 
@@ -53,6 +54,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
   readonly #bigint: boolean;
   readonly #abort: Abort | undefined;
   #revision: Revision | undefined;
+  #columns: readonly ResultColumn[] = [];
   readonly #warnings = new Set<string>();
   #awaited: Promise<T[]> | undefined;
   #written: Promise<StatementPage> | undefined;
@@ -67,6 +69,11 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
   /** The revision that the rows show, once the first page has arrived. Each execution of the query sets it anew. */
   get revision(): Revision | undefined {
     return this.#revision;
+  }
+
+  /** The names and types of the columns in their order, once the first page has arrived. */
+  get columns(): readonly ResultColumn[] {
+    return this.#columns;
   }
 
   /** Probable mistakes in the statement that the rows read so far have shown, such as `items.sku` for an array `items`. */
@@ -92,6 +99,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
     try {
       const page = await this.#load(previous);
       this.#revision = page.revision;
+      this.#columns = page.columns ?? [];
       for (const warning of page.warnings ?? []) this.#warnings.add(warning);
       if (before === undefined) return page;
       return { ...page, changes: page.changes === undefined ? before : sumOfChanges(before, page.changes) };
@@ -213,10 +221,9 @@ export function queryOver<T>(
 ): Query<T> {
   const { consistency = 'strong', idempotencyKey, pageSize, bigint = false, at: _, ...rest } = options;
   if (options.cursor !== undefined && writes(text)) throw badRequest('the option cursor needs a SELECT');
-  const request: StatementRequest = Object.assign(rest, {
+  const request: StatementRequest = Object.assign(rest, encodeParameters(parameters), {
     revision: readRevision(options),
     text,
-    parameters: parameters.map(encodeParameter),
     consistency: Consistency[consistency],
     rowsMax: pageSize,
     idempotencyKey: idempotencyKeyBytes(idempotencyKey),
@@ -242,20 +249,5 @@ export function parseRow(text: string, bigint: boolean): unknown {
     const place = typeof key === 'string' ? `the row of the key ${JSON.stringify(key)}` : 'a row';
     const detail = `${place} cannot be read: ${asError(cause).message}${bigint ? '' : '; see the option bigint'}`;
     throw new HoldfastError('HF_BAD_REQUEST', { detail, cause });
-  }
-}
-
-/** @throws HoldfastError `HF_BAD_REQUEST` for a value without a JSON form */
-export function encodeParameter(value: unknown): string {
-  try {
-    const text = stringifyExactJson(value, true);
-    if (text === undefined) throw new TypeError(`it is ${describe(value)}`);
-    if (containsStatement(value, text)) throw new TypeError('it contains a statement of sql');
-    return text;
-  } catch (cause) {
-    throw new HoldfastError('HF_BAD_REQUEST', {
-      detail: `a parameter has no JSON form: ${asError(cause).message}`,
-      cause,
-    });
   }
 }

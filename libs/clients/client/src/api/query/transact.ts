@@ -7,12 +7,14 @@ import {
   type ListFailure,
   type ListRequest,
   type ListResult,
+  type ResultColumn,
   type RowBounds,
 } from '@holdfast/query';
 import type { CallOptions, Named, NewMessage } from '@holdfast/transport';
 import { describeRow, HoldfastError } from '@holdfast/wire';
 import { idempotencyKeyBytes } from '../idempotency-key.ts';
-import { encodeParameter, parseRow, toStatement } from './query.ts';
+import { encodeParameters } from './parameters.ts';
+import { parseRow, toStatement } from './query.ts';
 import type { Statement } from './sql-template.ts';
 import { UnreadableRowsError } from './statement-error.ts';
 
@@ -40,6 +42,8 @@ export interface TransactOptions extends CallOptions {
 export interface StatementResult<T> {
   /** Those of a `SELECT`, or of `RETURNING`. */
   readonly rows: T[];
+  /** See {@link Query.columns}. */
+  readonly columns: readonly ResultColumn[];
   /** The number of rows that it has changed. */
   readonly changed: number;
   /** See {@link Query.warnings}. */
@@ -89,7 +93,7 @@ export function toListRequest(
       typeof item === 'object' && 'expect' in item ? item : { statement: item, expect: undefined };
     const { text, parameters } = toStatement(statement, []);
     const bounds = typeof expect === 'number' ? { min: expect, max: expect } : expect && { ...expect };
-    return { text, parameters: parameters.map(encodeParameter), expect: bounds };
+    return { text, ...encodeParameters(parameters), expect: bounds };
   });
   const request = {
     statements,
@@ -110,8 +114,9 @@ export function toTransactResult<T>(
 ): TransactResult<T> {
   if ('failure' in result) throw new ExpectationError(result.failure);
   try {
-    const results = result.results.map(({ rows, changes, warnings = [] }) => ({
+    const results = result.results.map(({ rows, columns = [], changes, warnings = [] }) => ({
       rows: rows.map((row) => parseRow(row, bigint) as T),
+      columns,
       changed: changes?.changed ?? 0,
       warnings,
     }));

@@ -192,7 +192,11 @@ export class TransactionStatements {
   async #readShared(requests: readonly StatementRequest[], pending: PendingWrites): Promise<StatementPage[]> {
     const attempt = this.#attempt;
     const transaction = this.#selectWrites(requests, pending, pending.position);
-    const statements = requests.map(({ text, parameters }) => ({ text, parameters }));
+    const statements = requests.map(({ text, parameters, parameterTypes }) => ({
+      text,
+      parameters,
+      parameterTypes,
+    }));
     const { pages } = await attempt.readAtSnapshot(async (revision) => {
       const { deadlineMs, signal } = attempt;
       const all = await this.#statements
@@ -299,8 +303,8 @@ export class TransactionStatements {
   }
 }
 
-function toName({ text, parameters }: StatementRequest): string {
-  return JSON.stringify([text, parameters]);
+function toName({ text, parameters, parameterTypes }: StatementRequest): string {
+  return JSON.stringify([text, parameters, parameterTypes]);
 }
 
 /** All pending writes in the keyspaces of a statement, at a position. */

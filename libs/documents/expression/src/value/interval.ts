@@ -1,4 +1,19 @@
-import { add, multiply, negate, type Numeric, parseNumeric, type Value } from '@holdfast/expression';
+import {
+  add,
+  multiply,
+  negate,
+  type Numeric,
+  numericText,
+  parseNumeric,
+  roundTo,
+  toResult,
+} from './decimal.ts';
+import type { FunctionTable } from './scalar-function.ts';
+import { TIME_STEPS } from './steps.ts';
+import { isNumeric, type Value } from './value.ts';
+
+/** Steps to parse one character of an interval. */
+export const INTERVAL_CHAR_STEPS = 200;
 
 const DAY_MS = 86_400_000;
 
@@ -25,13 +40,6 @@ const LONGEST_TEXT = 200;
 const PART =
   /\s*([+-]?)(?:(\d+):([0-5]\d)(?::([0-5]\d(?:\.\d+)?))?(?=\s|$)|(\d+(?:\.\d+)?)\s*([a-zµ]+)(?:,(?= ))?)\s*/gy;
 const ISO_DURATION = /^(-?)p(-?\d+y)?(?:(-?\d+)m)?((?:-?[\d.]+[wd])*)(?:t((?:-?[\d.]+[hms])+))?$/;
-
-/** Explains why {@link parseInterval} has no result for a value. */
-export function describeIntervalProblem(value: Value): string {
-  return parseCalendarInterval(value) === undefined
-    ? "this is no interval such as '90 minutes', '1 day 02:30:00', 'P7D' or '1 year 2 months'; months and years take whole numbers"
-    : 'an interval with months or years has no fixed duration, so it can only be added to a time, or subtracted from it';
-}
 
 /** An interval. Its months are added to a time first. */
 export interface CalendarInterval {
@@ -80,3 +88,43 @@ export function parseCalendarInterval(value: Value): CalendarInterval | undefine
   if (end === 0 || end < text.length || total === undefined) return undefined;
   return iso?.[1] === '-' ? { months: 0 - months, ms: negate(total) } : { months, ms: total };
 }
+
+/** ISO 8601 with days as its largest unit, such as `P1DT2H0.5S`, and rounded to nanoseconds. Equal intervals have equal texts. */
+function formatDuration(ms: Numeric): string | null {
+  const exact = multiply(ms, 1_000_000);
+  const digits = exact === undefined ? '' : numericText(toResult(roundTo(exact, 0), true) ?? exact);
+  if (!/^-?\d{1,24}$/.test(digits)) return null;
+  const padded = digits.replace('-', '').padStart(10, '0');
+  const [seconds, fraction] = [Number(padded.slice(0, -9)), padded.slice(-9).replace(/0+$/, '')];
+  const part = (count: number | string, unit: string): string =>
+    Number(count) === 0 ? '' : `${count}${unit}`;
+  const days = part(Math.floor(seconds / 86_400), 'D');
+  const time =
+    part(Math.floor(seconds / 3600) % 24, 'H') +
+    part(Math.floor(seconds / 60) % 60, 'M') +
+    part(`${seconds % 60}${fraction && '.'}${fraction}`, 'S');
+  return `${digits.startsWith('-') ? '-' : ''}P${days}${time === '' && days !== '' ? '' : `T${time || '0S'}`}`;
+}
+
+export const INTERVAL_FUNCTIONS: FunctionTable = {
+  INTERVAL: {
+    usage: 'text::interval',
+    operands: [1, 1],
+    isOperator: true,
+    since: 7,
+    call: ([text], budget) => {
+      if (typeof text !== 'string') return null;
+      budget.charge(INTERVAL_CHAR_STEPS * Math.min(text.length, LONGEST_TEXT));
+      return parseInterval(text) ?? null;
+    },
+  },
+  DURATION: {
+    usage: 'DURATION(interval)',
+    operands: [1, 1],
+    since: 7,
+    call: ([ms], budget) => {
+      budget.charge(3 * TIME_STEPS);
+      return isNumeric(ms) ? formatDuration(ms) : null;
+    },
+  },
+};

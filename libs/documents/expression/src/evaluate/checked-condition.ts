@@ -11,7 +11,14 @@ import { TIME_STEPS } from '../value/steps.ts';
 import { toInstant } from '../value/time-functions.ts';
 import { elementTypes, isNull, JsonText, typeName, type TypeName, type Value } from '../value/value.ts';
 import type { Truth } from './compare.ts';
-import { type Found, MismatchError, notKeyError, notTimeError, unequalError } from './mismatch-error.ts';
+import {
+  CALL_MISMATCHES,
+  type Found,
+  MismatchError,
+  notKeyError,
+  notTimeError,
+  unequalError,
+} from './mismatch-error.ts';
 import type { FieldList, RowView } from './row-view.ts';
 
 export type Test = (view: RowView) => Truth;
@@ -153,7 +160,7 @@ function compileDiagnosis(
     try {
       return diagnose(view, truth);
     } catch (error) {
-      // An operand has a sum of other values than numbers, or a path through an array.
+      // An operand has a call with a mismatch, or a path through an array.
       if (error instanceof MismatchError) return error;
       throw error;
     }
@@ -210,7 +217,7 @@ function comparesTimes(part: Expression): boolean {
 
 /** Whether the evaluation of a part can set `RowView.hasMismatch`. */
 function mayNote(part: Expression): boolean {
-  if (part.kind === 'call') return part.name === 'ARRAY_SUM';
+  if (part.kind === 'call') return CALL_MISMATCHES.has(part.name);
   return comparesTimes(part) && listOperands(part).some(isUndeclared);
 }
 

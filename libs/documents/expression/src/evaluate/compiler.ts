@@ -11,7 +11,7 @@ import {
 import { findPrecision, TYPED_VERSION } from '../program/meaning.ts';
 import { type Literal, literalType } from '../program/placeholder.ts';
 import { createCalculator, opposite } from '../value/arithmetic.ts';
-import { decodeValue, isArray, listElements, visitElements } from '../value/elements.ts';
+import { decodeValue, isArray, visitElements } from '../value/elements.ts';
 import { FUNCTIONS } from '../value/functions.ts';
 import { LikePattern, PATTERN_CHAR_STEPS } from '../value/like.ts';
 import { callFunction } from '../value/scalar-function.ts';
@@ -22,7 +22,7 @@ import { compareOrdered, compareValues, MIRRORED, not, type Truth } from './comp
 import { fieldAgainstConstant, fieldIsNull } from './field-comparison.ts';
 import { hasElement } from './has-element.ts';
 import { compileMember } from './member.ts';
-import { describeType, notNumberError, throughArrayError } from './mismatch-error.ts';
+import { CALL_MISMATCHES, describeType, notNumberError, throughArrayError } from './mismatch-error.ts';
 import type { FieldList, RowView } from './row-view.ts';
 
 export type Evaluate = (view: RowView) => Value;
@@ -137,11 +137,11 @@ export class Compiler {
         );
         if (name === 'COALESCE') return firstValue(operands, null);
         const precision = findPrecision(expression.operands, this.#fields.version);
-        const checkSum = name === 'ARRAY_SUM' ? this.#checkElements(expression.operands[0]) : undefined;
+        const check = this.#checkCall(expression);
         return (view) => {
           const values = operands.map((operand) => operand(view));
           const result = callFunction(called, values, view.budget, precision);
-          if (result === null) checkSum?.(view, values[0]);
+          if (result === null) check?.(view, values[0]);
           // The second operand of CAST is the name of the type.
           if (name === 'CAST') return result ?? this.#noResult(`CAST to ${values[1] as string}`, [values[0]]);
           return result ?? this.#noResult(called.isOperator ? called.usage : name, values);
@@ -217,15 +217,19 @@ export class Compiler {
     return (view) => checkNumber(view, expression, evaluate(view));
   }
 
-  /** For an array whose `ARRAY_SUM` has no result. */
-  #checkElements(operand: Expression): ((view: RowView, array: Value) => void) | undefined {
-    if (this.#checks === 'none') return undefined;
-    if (this.#isInCondition) return (view) => void (view.hasMismatch = true);
-    return (view, array) => {
-      const value = isArray(array)
-        ? listElements(array, view.budget).find((element) => !isSummable(element))
-        : undefined;
-      if (value !== undefined) throw notNumberError({ key: view.row.key, operand, value, isElement: true });
+  /** For a call that has no result, with the value of its first operand. */
+  #checkCall({
+    name,
+    operands,
+  }: Expression & { readonly kind: 'call' }): ((view: RowView, value: Value) => void) | undefined {
+    const findMismatch = CALL_MISMATCHES.get(name);
+    if (findMismatch === undefined || this.#checks === 'none') return undefined;
+    const isInCondition = this.#isInCondition;
+    return (view, value) => {
+      if (isNull(value)) return;
+      if (isInCondition) return void (view.hasMismatch = true);
+      const mismatch = findMismatch({ key: view.row.key, operand: operands[0], value }, view.budget);
+      if (mismatch !== undefined) throw mismatch;
     };
   }
 

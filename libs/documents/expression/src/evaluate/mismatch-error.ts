@@ -1,9 +1,11 @@
 import { formatPath, type JsonPath } from '@holdfast/index';
 import { formatKey } from '@holdfast/io';
-import { FieldError } from '../value/field-error.ts';
 import { ALL_ELEMENTS, type Expression } from '../program/expression.ts';
 import { findExpression } from '../program/operands.ts';
-import { typeName, type Value } from '../value/value.ts';
+import { isArray, listElements } from '../value/elements.ts';
+import { FieldError } from '../value/field-error.ts';
+import { isSummable, typeName, type Value } from '../value/value.ts';
+import type { WorkBudget } from '../value/work-budget.ts';
 
 /** Longest name of a field, and longest key, in a message, in characters. A log keeps only the first 300 of it. */
 const NAME_CHARS_MAX = 100;
@@ -45,6 +47,35 @@ export interface Found {
   readonly value: Value;
   /** The value is an element of the operand. */
   readonly isElement?: boolean;
+}
+
+/** The functions that fail if they have no result because of the type of their operand, which is not null. */
+export const CALL_MISMATCHES: ReadonlyMap<
+  string,
+  (found: Found, budget: WorkBudget) => MismatchError | undefined
+> = new Map([
+  ['ARRAY_SUM', findUnsummable],
+  ['AS_INTERVAL', notDurationError],
+]);
+
+function findUnsummable(array: Found, budget: WorkBudget): MismatchError | undefined {
+  const elements = isArray(array.value) ? listElements(array.value, budget) : [];
+  const value = elements.find((element) => !isSummable(element));
+  return value === undefined ? undefined : notNumberError({ ...array, value, isElement: true });
+}
+
+function notDurationError(found: Found): MismatchError {
+  if (typeName(found.value) === 'number')
+    return toError(
+      found,
+      (name) => `is compared with a duration: give it a unit, as in ${name} * INTERVAL '1 second'`,
+    );
+  return toError(
+    found,
+    (name) =>
+      `is compared with a duration: ${name}::interval IS NULL finds such rows, and a comparison of ${name}::interval skips them`,
+    typeof found.value === 'string' ? ' that is no duration,' : ',',
+  );
 }
 
 export function notNumberError(found: Found): MismatchError {

@@ -8,7 +8,7 @@ import {
   roundTo,
   toResult,
 } from './decimal.ts';
-import type { FunctionTable } from './scalar-function.ts';
+import type { FunctionTable, ScalarFunction } from './scalar-function.ts';
 import { TIME_STEPS } from './steps.ts';
 import { isNumeric, type Value } from './value.ts';
 
@@ -106,18 +106,22 @@ function formatDuration(ms: Numeric): string | null {
   return `${digits.startsWith('-') ? '-' : ''}P${days}${time === '' && days !== '' ? '' : `T${time || '0S'}`}`;
 }
 
-export const INTERVAL_FUNCTIONS: FunctionTable = {
-  INTERVAL: {
-    usage: 'text::interval',
-    operands: [1, 1],
-    isOperator: true,
-    since: 7,
-    call: ([text], budget) => {
-      if (typeof text !== 'string') return null;
-      budget.charge(INTERVAL_CHAR_STEPS * Math.min(text.length, LONGEST_TEXT));
-      return parseInterval(text) ?? null;
-    },
+const INTERVAL: ScalarFunction = {
+  usage: 'text::interval',
+  operands: [1, 1],
+  isOperator: true,
+  since: 7,
+  call: ([text], budget) => {
+    if (typeof text !== 'string') return null;
+    budget.charge(INTERVAL_CHAR_STEPS * Math.min(text.length, LONGEST_TEXT));
+    return parseInterval(text) ?? null;
   },
+};
+
+export const INTERVAL_FUNCTIONS: FunctionTable = {
+  INTERVAL,
+  // For an undeclared value that is compared with a duration. Unlike after a cast, the absence of a result fails the statement.
+  AS_INTERVAL: INTERVAL,
   DURATION: {
     usage: 'DURATION(interval)',
     operands: [1, 1],

@@ -103,7 +103,8 @@ export class TypeChecker {
       return this.toSortable(operand);
     const isStrict = family === 'time' || family === 'interval' || other.kind === 'column';
     if (this.stored.has(operand) && !isStrict) return operand;
-    if (family === 'interval' && typeOf(operand) === undefined) return this.toInterval(operand);
+    if (family === 'interval' && typeOf(operand) === undefined)
+      return { kind: 'call', at: operand.at, name: 'AS_INTERVAL', operands: [operand], type: 'interval' };
     return this.expect(operand, [family], () => `${this.quote(other) ?? 'the other value'} is`);
   }
 

@@ -275,3 +275,35 @@ describe('a change', () => {
     expect(await query(`SELECT COUNT(*) AS n FROM ${name}`)).toEqual([{ n: 200 }]);
   });
 });
+
+describe('a comparison with a duration', () => {
+  let t: string;
+  beforeAll(async () => {
+    t = await create({ a: { took: 'PT9M' }, b: { took: 'secret' }, c: { took: 'PT10H' }, d: { took: null } });
+  });
+
+  it.each([
+    "took > INTERVAL '1 hour'",
+    "INTERVAL '1 hour' < took",
+    "took NOT IN (INTERVAL '1 hour', INTERVAL '2 hours')",
+    "took BETWEEN INTERVAL '1 hour' AND INTERVAL '1 day'",
+  ])('fails for another value: %s', async (where) => {
+    const parts = ['"b"', 'took::interval IS NULL'];
+    for (const text of [
+      `SELECT _key FROM ${t} WHERE ${where}`,
+      `SELECT ${where} AS x FROM ${t}`,
+      `DELETE FROM ${t} WHERE ${where}`,
+      `DELETE FROM ${t} WHERE _key = 'b' AND ${where}`,
+    ])
+      await expectInvalid(query(text), ...parts);
+    await expectInvalid(within(db.keyspace(t).delete('b', { where })), ...parts);
+  });
+
+  it.each([
+    ["took::interval > INTERVAL '1 hour'", ['c']],
+    ["took > INTERVAL '1 hour' AND took::interval IS NOT NULL", ['c']],
+    ['took::interval IS NULL AND took IS NOT NULL', ['b']],
+  ])('does not fail where that value does not matter: %s', async (where, keys) => {
+    expect(await query(`SELECT _key FROM ${t} WHERE ${where}`)).toEqual(keys.map((_key) => ({ _key })));
+  });
+});

@@ -452,6 +452,10 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
     ),
     condition("d::interval > '1 hour'", ['0', '1', '2']),
   ],
+  'values that are no durations': [
+    put(['{"d":"PT90M"}', '{"d":"P1M"}', '{"d":5}', '{}']),
+    ...['0', '1', '2', '3'].map((key) => condition("d > INTERVAL '1 hour'", [key])),
+  ],
   'increments of decimals': [
     setSchema(
       '{"properties":{"d":{"$ref":"#/$defs/d"},"list":{"items":{"anyOf":[{"$ref":"#/$defs/d"},{"type":"null"}]}},"map":{"additionalProperties":{"format":"decimal"}}},"$defs":{"d":{"type":"number","format":"decimal"}}}',

@@ -45,7 +45,9 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
   ),
   'the client library has no way to send it':
     /^(getKey|headKey) If-None-Match$|^executeBatch operations\.(if_exists|return)$|^query Holdfast-Idempotency-Window$/,
-  'the operations of a JSON Patch, which the proxy does not read': /^patchKey (op|path|from|value)$/,
+  'the operations of a JSON Patch, which the proxy does not read': /^patchKey (op|path|from|value|known)$/,
+  'sent only for the zod or pydantic model of a client, which has tests of its own':
+    /^(putKey |execute(Batch|Transaction) \w+\.)patch$/,
   'sent only with a retry, so only in runs with faults':
     / Holdfast-(After-Revision|Repeated|Repeated-Since)$/,
   'sent only by a transaction that keeps failing, so only by concurrent sessions':

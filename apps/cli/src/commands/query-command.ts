@@ -255,9 +255,10 @@ class StatementPrinter {
         flush();
         return await this.#awaitOutput(undefined, true);
       }
-      if (cursor === undefined) documents?.declare(page.columns?.map(({ name }) => name) ?? []);
+      const names = page.columns?.map(({ name }) => name) ?? [];
+      if (cursor === undefined) documents?.declare(names);
       rows += page.rows.length;
-      if (documents === undefined) this.#rows(page.rows, table);
+      if (documents === undefined) this.#rows(page.rows, names, table);
       else this.#add(page, documents);
       flush();
       if (page.changes !== undefined) changes = sumOfChanges(changes, page.changes);
@@ -302,9 +303,9 @@ class StatementPrinter {
     }
   }
 
-  #rows(rows: readonly string[], table: ResultTable): void {
+  #rows(rows: readonly string[], names: readonly string[], table: ResultTable): void {
     if (rows.length === 0) return;
-    this.#output.line(this.#options.json === true ? rows.join('\n') : table.page(rows));
+    this.#output.line(this.#options.json === true ? rows.join('\n') : table.page(rows, names));
   }
 
   #plan(plan: NonNullable<StatementPage['plan']>): void {

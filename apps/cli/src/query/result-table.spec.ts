@@ -10,6 +10,12 @@ it('has heads over the first page, and again when a page has other columns', () 
   );
 });
 
+it('has the columns of the statement in their order, also those that no row has', () => {
+  expect(new ResultTable().page(['{"b":1}', '{"a":2}'], ['a', 'constructor', 'b'])).toBe(
+    'a  constructor  b\n-  -            1\n2  -            -',
+  );
+});
+
 it('keeps digits, and shows what would move lines or command the terminal', () => {
   const rows = ['{"n":12345678901234567890.10,"text":"a\\nb\\u001b[2J\\u009b"}'];
   expect(new ResultTable().page(rows)).toBe(

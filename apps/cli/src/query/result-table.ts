@@ -9,13 +9,17 @@ import { aligned } from '../columns.ts';
 export class ResultTable {
   #heads: readonly string[] = [];
 
-  /** @param rows JSON objects */
-  page(rows: readonly string[]): string {
+  /** @param rows JSON objects @param names those of the statement's columns, which the rows can lack */
+  page(rows: readonly string[], names: readonly string[] = []): string {
     const objects = rows.map((row) => parseVerbatimJson(row) as Readonly<Record<string, unknown>>);
-    const heads = [...new Set([...this.#heads, ...objects.flatMap((object) => Object.keys(object))])];
+    const heads = [
+      ...new Set([...this.#heads, ...names, ...objects.flatMap((object) => Object.keys(object))]),
+    ];
     const isNew = heads.length > this.#heads.length;
     this.#heads = heads;
-    const cells = objects.map((object) => heads.map((head) => formatCell(object[head])));
+    const cells = objects.map((object) =>
+      heads.map((head) => formatCell(Object.hasOwn(object, head) ? object[head] : undefined)),
+    );
     return aligned(isNew ? [heads.map(visible), ...cells] : cells);
   }
 }

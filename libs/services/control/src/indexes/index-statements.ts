@@ -108,7 +108,8 @@ export class IndexStatements implements StatementRunner {
         ? this.#drop(keyspace, statement, options)
         : this.#create(keyspace, statement, options, startMs + WAITING_SHARE * deadlineMs),
     );
-    return { rows: [JSON.stringify({ name: statement.name, state })], revision: 0 as Revision };
+    const columns = ['name', 'state'].map((name) => ({ name, type: 'text' as const }));
+    return { columns, rows: [JSON.stringify({ name: statement.name, state })], revision: 0 as Revision };
   }
 
   async #drop(

@@ -148,7 +148,7 @@ class StatementBinder {
     const expressions = this.#expressions;
     const { distinct, items = [] } = select;
     const distinctOn = select.distinctOn?.map((one) => this.#sortable(one, items));
-    const where = this.#condition(select.where);
+    const where = select.where && this.#expressions.filter(select.where);
     const groupBy = select.groupBy.map((one) => this.#sortable(one, items));
     const groupedNames = listFieldNames(
       distinct ? items.map(({ expression }) => expressions.bind(expression)) : groupBy,

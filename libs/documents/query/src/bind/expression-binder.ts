@@ -16,6 +16,7 @@ import { type CallInputs, deriveConstant, testConstants, type TracedBindings } f
 import type { Bindings } from './bindings.ts';
 import { CalendarBinder } from './calendar-binder.ts';
 import { ExpressionBuilder, isConstant, type SubqueryResult } from './expression-builder.ts';
+import { withKeyGuard } from './key-guard.ts';
 import { FieldBinder } from './field-binder.ts';
 import { formatExpression } from './format-expression.ts';
 import { findResultType } from './signatures.ts';
@@ -48,8 +49,11 @@ export class ExpressionBinder {
   readonly #results: Bindings['results'];
   /** The names of columns, and `CASE x WHEN`, refer to one expression several times. */
   readonly #bound = new Map<Syntax, Expression>();
+  readonly #subqueryColumns = new Map<Subquery, Expression | undefined>();
   readonly #calendar: CalendarBinder;
   #insertedChars = 0;
+  /** The expression is a part of a `WHERE`, so it can use the key of its row. */
+  #isFilter = false;
 
   /** @param keyspace for a condition that stands alone */
   constructor(text: string, bindings: TracedBindings, keyspace?: string) {
@@ -74,6 +78,14 @@ export class ExpressionBinder {
 
   condition(syntax: Syntax): Expression {
     return this.build.truth(this.bind(syntax));
+  }
+
+  /** The `WHERE` of a `SELECT`. */
+  filter(syntax: Syntax): Expression {
+    this.#isFilter = true;
+    const condition = this.condition(syntax);
+    this.#isFilter = false;
+    return condition;
   }
 
   /** The value of a literal or a parameter. */
@@ -204,15 +216,22 @@ export class ExpressionBinder {
 
   #comparison({ at, operator, left, right }: Of<'comparison'>): Expression {
     const { build, bind } = this;
-    return left.kind === 'row' && right.kind === 'row'
-      ? build.rowComparison(operator, at, left.operands.map(bind), right.operands.map(bind))
-      : build.comparison(operator, at, bind(left), bind(right));
+    if (left.kind === 'row' && right.kind === 'row')
+      return build.rowComparison(operator, at, left.operands.map(bind), right.operands.map(bind));
+    const test = build.comparison(operator, at, bind(left), bind(right));
+    return this.#guard(this.#guard(test, left, right), right, left);
   }
 
   #element({ at, operand, array }: Of<'element'>): Expression {
     return array.kind === 'subquery' && array.use === 'values'
-      ? this.build.inSubquery(at, this.bind(operand), this.#subquery(array))
+      ? this.#guard(this.build.inSubquery(at, this.bind(operand), this.#subquery(array)), operand, array)
       : this.build.inArray(at, this.bind(operand), this.bind(array));
+  }
+
+  /** @param test compares the operand with the other one */
+  #guard(test: Expression, operand: Syntax, other: Syntax): Expression {
+    const isGuarded = this.#isFilter && other.kind === 'subquery';
+    return isGuarded ? withKeyGuard(test, this.bind(operand), this.#subqueryColumns.get(other)) : test;
   }
 
   #quantifier(syntax: Of<'quantifier'>): Expression {
@@ -299,7 +318,11 @@ export class ExpressionBinder {
   }
 
   #subquery(subquery: Subquery): SubqueryResult {
+    const isFilter = this.#isFilter;
+    this.#isFilter = false;
     const column = this.bindSubquery?.(subquery);
+    this.#isFilter = isFilter;
+    this.#subqueryColumns.set(subquery, column);
     return {
       values: this.#results?.get(subquery),
       column: subquery.use === 'exists' ? undefined : column,

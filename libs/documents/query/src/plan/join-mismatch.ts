@@ -2,8 +2,6 @@
 import {
   type Expression,
   isNull,
-  JsonText,
-  literal,
   type MismatchError,
   notKeyError,
   notTimeError,
@@ -12,6 +10,7 @@ import {
   withoutTimeCast,
 } from '@holdfast/expression';
 import { EMPTY_BYTES } from '@holdfast/io';
+import { isNotText } from '../bind/key-guard.ts';
 
 /** A side of an equality whose type is unknown, although the other side is a key or a time. */
 export interface CheckedSide {
@@ -39,9 +38,6 @@ export function findMismatch(
   return expected === 'key' ? notKeyError(found, searchedKey) : notTimeError(found);
 }
 
-/** The least value of each type other than a string. The common order has no least number. */
-const LEAST_VALUES: readonly Value[] = [false, 0, new JsonText('[]'), new JsonText('{}')];
-
 /** The condition of the rows with a mismatch, in a form that an index on the side can search for. */
 export function toMismatchCondition({ operand, expected }: CheckedSide): Expression {
   const { at } = operand;
@@ -65,16 +61,5 @@ export function toMismatchCondition({ operand, expected }: CheckedSide): Express
       operands: [isNullTest(time), { kind: 'not', at, operand: isNullTest(operand) }],
     };
   }
-  const compare = (operator: '<' | '>=', value: Value): Expression => ({
-    kind: 'comparison',
-    at,
-    operator,
-    left: operand,
-    right: literal(at, value),
-  });
-  return {
-    kind: 'or',
-    at,
-    operands: [compare('<', 0), ...LEAST_VALUES.map((value) => compare('>=', value))],
-  };
+  return isNotText(operand);
 }

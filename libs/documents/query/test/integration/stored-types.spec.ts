@@ -39,6 +39,28 @@ async function expectIndex(text: string): Promise<void> {
   expect(JSON.stringify(await within(db.query(`EXPLAIN ${text}`).plan()))).toContain('index');
 }
 
+it.each([undefined, 'id'])(
+  'the keys of a subquery are compared like _key, with the index %s',
+  async (index) => {
+    const customers = await create({ 1: {}, 2: {} });
+    const keys = `(SELECT _key FROM ${customers})`;
+    const orders = await create({ a: { id: '1' }, b: { id: 2 }, c: { id: 'c' }, d: { id: null } }, index);
+    const select = (where: string) => `SELECT o._key FROM ${orders} o WHERE ${where}`;
+    for (const test of [
+      `IN ${keys}`,
+      `NOT IN ${keys}`,
+      `= ANY ${keys}`,
+      `= ${keys.replace(')', ' LIMIT 1)')}`,
+    ])
+      await expectInvalid(query(select(`id ${test}`)), 'row "b"', 'CAST(id AS TEXT)');
+    const joined = `SELECT 1 FROM ${customers} c JOIN ${orders} o ON o._key = COALESCE(c.x, 'b') WHERE o.id IN ${keys}`;
+    await expectInvalid(query(joined), 'row "b"');
+    expect(await query(select(`CAST(id AS TEXT) IN ${keys}`))).toEqual([{ _key: 'a' }, { _key: 'b' }]);
+    expect(await query(select(`id NOT IN ${keys} AND _key <> 'b'`))).toEqual([{ _key: 'c' }]);
+    if (index !== undefined) await expectIndex(select(`id IN ${keys}`));
+  },
+);
+
 describe('a sum', () => {
   let t: string;
   beforeAll(async () => {

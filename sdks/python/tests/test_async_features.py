@@ -647,7 +647,7 @@ async def test_common_failures_have_classes(db: AsyncClient, keys: Keys) -> None
     await db.indexes.wait_until_ready(keys.name, "by_n")
     await keys.set("a", {"n": 1})
     insert = f"INSERT INTO {keys.name} (_key, n) VALUES ('b', $1)"
-    for kind, n in ((UniqueViolationError, 1), (SchemaViolationError, "x")):
+    for kind, n in ((UniqueViolationError, 1), (SchemaViolationError, 1.5)):
         calls: list[tuple[Any, type]] = [
             (partial(keys.set, "b", {"n": n}), kind),
             (db.atomic().set(keys, "b", {"n": n}).commit, kind),

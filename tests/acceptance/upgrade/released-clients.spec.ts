@@ -36,6 +36,12 @@ beforeAll(() => {
   }
   // The tests of 0.1.0 present no token to their shared process. A single process requires one; the nodes that 0.1.0 launches do not.
   edit('tests/framework/launched-cluster.ts', 'isSingle: true,', '');
+  // Text for an integer is now refused with the statement, before any row is written.
+  edit(
+    'sdks/python/tests/test_async_features.py',
+    '(SchemaViolationError, "x")',
+    '(SchemaViolationError, 1.5)',
+  );
   // Some cases count the lines of a generated migration, which now begins with `-- based-on:`.
   edit(
     'sdks/python/tests/test_declarations.py',

@@ -96,6 +96,10 @@ describe('the rows that a statement reads', () => {
     'a result': [scan, '{"n":999}'],
     'an error after a subquery': [`SELECT (${scan})`, 'HF_QUERY_INVALID'],
     'an error in a change': [`INSERT INTO k (_key, n) SELECT 'new', (${scan})`, 'HF_QUERY_INVALID'],
+    'a value of the wrong type': [
+      `SELECT COUNT(*) FROM "k-rows" WHERE n + 1 IN (1000, 1999) AND n < NOW()`,
+      'skips them"',
+    ],
     'an error in a range': [
       `SELECT n FROM "k-rows" WHERE n = 999 AND _key LIKE (_key || '${tooLong}')`,
       'HF_QUERY_TOO_LARGE',

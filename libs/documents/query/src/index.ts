@@ -71,7 +71,7 @@ export { classifyStatement, isUpdateOrDelete, parseQuery } from './language/pars
 export { QueryError } from './language/query-error.ts';
 export { QUERY_CHARS_MAX, TEXT_STEPS, TokenStream } from './language/token-stream.ts';
 export { type Token, tokenize } from './language/token.ts';
-export { PAGE_READS_MAX } from './coordinator/read-meter.ts';
+export { describeMismatch, PAGE_READS_MAX } from './coordinator/read-meter.ts';
 export { EMPTY_PAGE, encodePageAnswer, type PageAnswer, type ReadCheck } from './message/page-response.ts';
 export { ProgramCache } from './message/program-cache.ts';
 export {

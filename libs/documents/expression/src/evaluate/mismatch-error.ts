@@ -22,6 +22,8 @@ export class MismatchError extends FieldError {
   readonly path: JsonPath | undefined;
   /** The message without the key. */
   readonly reason: string;
+  /** Set by a range: its work for the page until it found the value. */
+  work = { entries: 0, rows: 0, steps: 0 };
   readonly #explain: Explain;
 
   /** @param key empty if the value belongs to no stored row */

@@ -73,7 +73,7 @@ export function outlineChange(text: string, parameters: readonly string[]): Chan
   const obstacle = findObstacle(source, select);
   if (obstacle !== undefined) return indivisible(obstacle, sources);
   const position = statement.source.columns.indexOf('_key');
-  const expiringRows = withSourceExpiry(statement.source) === source ? undefined : countExpiring(source.text);
+  const expiringRows = withSourceExpiry(statement.source) === source ? undefined : countExpiring(source);
   const outline = { target, sources, divisibleBy: sources[0], expiringRows };
   if (hasDistinctValues(select, position)) return outline;
   const insertedKeys = {
@@ -119,14 +119,18 @@ function isKeyWithAffixes(expression: Expression): boolean {
     : right.kind === 'literal' && isKeyWithAffixes(left);
 }
 
-/** A query that counts the results of this one whose row of the first keyspace expires. */
-function countExpiring(text: string): string {
+/** A query that counts the results of this one that have a row which expires. */
+function countExpiring({ text, statement }: ParsedQuery): string {
   const tokens = new TokenStream(withoutOrder(text));
   tokens.expectWord('SELECT');
   tokens.position += findFrom(tokens) ?? 0;
   const { at } = tokens.take();
-  const { name } = new FromParser(tokens, new ExpressionParser(tokens)).keyspace();
-  return `SELECT COUNT("${name.replaceAll('"', '""')}"._expires_at) AS n ${tokens.text.slice(at)}`;
+  const tables =
+    statement.kind === 'join'
+      ? statement.tables.filter(({ kind }) => kind === 'keyspace')
+      : [new FromParser(tokens, new ExpressionParser(tokens)).keyspace()];
+  const columns = tables.map(({ name }) => `"${name.replaceAll('"', '""')}"._expires_at`);
+  return `SELECT COUNT(COALESCE(${columns.join(', ')}, NULL)) AS n ${tokens.text.slice(at)}`;
 }
 
 /** Sorting all results would cost much more than reading them. @param text a query without subqueries and LIMIT */

@@ -13,29 +13,24 @@ export const EXPIRING_ROW =
 const SOURCE_EXPIRY = '\0';
 
 /**
- * The query to run. If each result is a row of its first keyspace, and the statement does not say what becomes of that row's expiry,
- * it has a further column with it.
+ * The query to run. Unless it has groups, or the statement says what becomes of the expiry of its rows, it has a further column with
+ * the expiry of one of the rows from which a result is made.
  */
 export function withSourceExpiry({ at, query, columns }: InsertSource): ParsedQuery {
   const { statement } = query;
   if (columns.includes('_expires_at') || (statement.kind !== 'select' && statement.kind !== 'join'))
     return query;
-  const hasKey =
-    statement.kind === 'select' &&
-    statement.items?.some(({ expression }) => expression.kind === 'column' && expression.name === '_key') !==
-      false;
-  const isMerged =
-    (statement.distinct && !hasKey) || statement.groupBy.length > 0 || statement.having !== undefined;
-  if (isMerged || query.hasAggregates) return query;
-  if (statement.kind === 'join' && statement.tables[0]?.kind !== 'keyspace') return query;
-  const place = statement.kind === 'join' ? { table: 0 } : {};
-  const expression = {
-    kind: 'column',
-    at,
-    name: '_expires_at',
-    qualifier: query.keyspaces[0],
-    ...place,
-  } as const;
+  if (statement.groupBy.length > 0 || statement.having !== undefined || query.hasAggregates) return query;
+  const places =
+    statement.kind === 'join'
+      ? statement.tables.flatMap(({ kind }, table) => (kind === 'keyspace' ? { table } : []))
+      : [{}];
+  if (places.length === 0) return query;
+  const operands = places.map(
+    (place) =>
+      ({ kind: 'column', at, name: '_expires_at', qualifier: query.keyspaces[0], ...place }) as const,
+  );
+  const expression = { kind: 'call', at, name: 'COALESCE', operands } as const;
   const name = statement.kind === 'select' ? statement.unnest?.name : undefined;
   const element =
     name === undefined

@@ -10,7 +10,7 @@ import {
   type RequestedRange,
   type SentStatement,
 } from '../message/query-request.ts';
-import { countReads, estimateReads, type ReadMeter } from './read-meter.ts';
+import { countReads, type ReadMeter } from './read-meter.ts';
 import type { TransactionQuery } from './transaction-view.ts';
 
 /** What all requests of one statement to the ranges of a keyspace have in common. */
@@ -202,8 +202,7 @@ async function sendQuery(
   const send = (bytes: Uint8Array): Promise<OpResult> => {
     const operation = { kind: OpKind.query, keyspace, key, endKey, value: bytes, ...context.options() };
     return execute(transport, operation, asIs, undefined).catch((error: unknown) => {
-      reads.charge(estimateReads(error, operation.deadlineMs ?? transport.deadlineMs));
-      throw error;
+      throw reads.chargeFailure(error, operation.deadlineMs ?? transport.deadlineMs);
     });
   };
   let result = await send(value);

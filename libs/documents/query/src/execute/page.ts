@@ -2,6 +2,7 @@ import {
   compareOrders,
   type Expression,
   findCollation,
+  MismatchError,
   type OrderItem,
   type RowView,
   UnnestVariable,
@@ -156,6 +157,9 @@ export class SelectRunner {
     const budget = new ReadBudget(request.readsMax, request.readBytesMax);
     try {
       return await this.#readWithin(budget, access, source, request);
+    } catch (error) {
+      if (error instanceof MismatchError) error.work = budget;
+      throw error;
     } finally {
       this.#compiled.release(budget.steps);
     }

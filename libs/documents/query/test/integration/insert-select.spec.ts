@@ -147,6 +147,8 @@ it('copies a row that expires only if the statement says what becomes of its exp
       '(_key) SELECT tag FROM users, UNNEST(tags) AS tag',
       '(_key) SELECT DISTINCT ON (n) _key FROM users ORDER BY n',
       '(_key, n) SELECT DISTINCT _key, n FROM users',
+      "(_key, n) SELECT DISTINCT 'd' || _key, n FROM users",
+      "(_key, _value) SELECT a._key, b._value FROM users a JOIN users b ON b._key = COALESCE(a.x, 'u1') WHERE a._key = 'u0'",
     ]) {
       const insert = `INSERT INTO copy ${rest}`;
       await expect(client.query(insert).changes(), insert).rejects.toThrow('add the column _expires_at');

@@ -4,6 +4,7 @@ import {
   AccessGoneError,
   type AccessPath,
   checkLookup,
+  describeMismatch,
   decodeQueryRequest,
   encodePageAnswer,
   explainPlan,
@@ -75,8 +76,8 @@ export interface QueryRefusal {
 
 /** Undefined for errors that are not caused by the request. */
 export function toQueryRefusal(error: unknown): QueryRefusal | undefined {
-  if (error instanceof QueryError || error instanceof MismatchError)
-    return { code: 'HF_QUERY_INVALID', detail: error.message };
+  if (error instanceof QueryError) return { code: 'HF_QUERY_INVALID', detail: error.message };
+  if (error instanceof MismatchError) return { code: 'HF_QUERY_INVALID', detail: describeMismatch(error) };
   if (error instanceof QueryRequestError) return { code: 'HF_BAD_REQUEST', detail: error.message };
   if (error instanceof CostError) return { code: 'HF_QUERY_TOO_LARGE', detail: error.message };
   if (error instanceof IndexNotReadyError) return { code: 'HF_CONFLICT', detail: error.message };

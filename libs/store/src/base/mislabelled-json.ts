@@ -7,7 +7,8 @@ import { findJsonProblem } from '@holdfast/json';
 
 export type TypedValue = Readonly<Record<'contentType' | 'value', Uint8Array>>;
 
-const SUSPECT_TYPE = /^$|^(?:application\/x-www-form-urlencoded|text\/(?:plain|json)) *(?:;|$)/i;
+const SUSPECT_TYPE =
+  /^$|^(?:\*\/\*|[a-z]+\/(?:x-www-form-urlencoded|form-data|plain|x-json)|text\/json) *(?:;|$)/i;
 const OPENING_BRACKETS: readonly (number | undefined)[] = [0x7b, 0x5b];
 const JSON_TYPE = utf8('application/json');
 

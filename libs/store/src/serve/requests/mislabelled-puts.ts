@@ -7,7 +7,7 @@ import type { Excess } from './keyspace-limits.ts';
 
 /** The refusal of a value that {@link isSuspect}. Without an index in its keyspace, only that of a form is refused. */
 export function refuseSuspect(put: TypedValue, isIndexed: boolean): Excess | undefined {
-  const isForm = /^application/i.test(keyText(put.contentType));
+  const isForm = /^[^;]*form/i.test(keyText(put.contentType));
   if (!(isForm || isIndexed) || !isMislabelled(put)) return undefined;
   const label = put.contentType.length === 0 ? 'no media type' : 'a type of text';
   const type = isForm ? 'the media type of a form' : `${label} in a keyspace with an index`;

@@ -287,6 +287,8 @@ async def test_parameters_and_columns_have_types(db: AsyncClient, keys: Keys) ->
         ]
         with fails("HF_PRECONDITION_FAILED"):
             await keys.set("short", {}, where=condition, parameters=[parameter])
+    numbers = [Decimal("1234567890123.45"), Decimal("0.000001")]
+    assert await db.query("SELECT ($1 + $2)::text AS n", numbers).all() == [{"n": "1234567890123.450001"}]
 
 
 async def test_sql_compares_times_and_decimals_by_their_values(db: AsyncClient, keys: Keys) -> None:

@@ -125,7 +125,9 @@ describe('a request for a page that times out', () => {
     using stalled = vi.spyOn(Engine.prototype, 'submit');
     let pages = 0;
     stalled.mockImplementation(function (this: Engine, operation, sink, tag) {
-      if (operation.kind !== OpKind.query) return submit.call(this, operation, sink, tag);
+      // A request for the schema is a query too, for one key.
+      if (operation.kind !== OpKind.query || operation.endKey?.at(-1) === 0)
+        return submit.call(this, operation, sink, tag);
       pages++;
       // The deadline of the page is what remains of that of the request, which depends on the load of the machine.
       Object.assign(operation, { deadlineMs });

@@ -106,7 +106,7 @@ async function prompt(client: Client, runner: StatementPrinter, output: Output):
       await runner.runInScript(statements, [], signal);
       // The next statement of a script relies on this one having changed all its rows.
       if (!isTerminal && runner.hasFailedRows)
-        return output.note(locateAt(statements[0], 'the script has stopped here').message);
+        return output.note(locateAt(statements[0], 'the script has stopped after this statement').message);
     } catch (error) {
       if (!isTerminal || !(error instanceof ClusterError)) throw error;
       output.note(error.message);

@@ -13,11 +13,13 @@ export type PathStep = string | number | true;
  * that other keywords exclude, but never lacks one. The work is bounded.
  *
  * @param otherThan formats: the strings that have one of them are left out, or for `decimal` the numbers
+ * @param isDeclared where an alternative lists a member, those that list only others count as if they could not have it
  */
 export function findPossibleTypes(
   root: SchemaNode,
   path: readonly PathStep[],
   otherThan: readonly string[],
+  isDeclared = false,
 ): number {
   const meter = createPathMeter();
   const known = path.map(() => new Map<SchemaNode, number>()).concat(new Map());
@@ -38,8 +40,11 @@ export function findPossibleTypes(
     }
     const { allOf = [], anyOf, oneOf } = node.applicators ?? {};
     for (const schema of allOf) types &= find(schema, depth);
-    for (const alternatives of [anyOf, oneOf])
-      if (alternatives) types &= alternatives.reduce((any, schema) => any | find(schema, depth), 0);
+    for (const alternatives of [anyOf, oneOf]) {
+      if (alternatives === undefined) continue;
+      const counted = isDeclared ? listDeclaring(alternatives, path.at(depth), meter) : alternatives;
+      types &= counted.reduce((any, schema) => any | find(schema, depth), 0);
+    }
     known[depth].set(node, types);
     return types;
   };
@@ -49,6 +54,26 @@ export function findPossibleTypes(
     // The work or the nesting has exceeded a limit, so nothing is known.
     return ANY_TYPE;
   }
+}
+
+/** The alternatives that list a member, or that are open to any; all of them if none lists it. */
+function listDeclaring(
+  alternatives: readonly SchemaNode[],
+  step: PathStep | undefined,
+  meter: Meter,
+): readonly SchemaNode[] {
+  const name = typeof step === 'string' ? encodeUtf8(step) : undefined;
+  if (name === undefined) return alternatives;
+  let isListed = false as boolean;
+  const declaring = alternatives.filter((alternative) => {
+    const nodes = listInPlace(alternative);
+    meter.charge(nodes.length);
+    if (nodes.some((node) => lists(node, name))) return (isListed = true);
+    const isOpen = (node: SchemaNode): boolean =>
+      listMemberSchemas(node, step as string, meter).some(Boolean);
+    return nodes.some(isOpen) || nodes.every(({ object }) => object?.properties === undefined);
+  });
+  return isListed ? declaring : alternatives;
 }
 
 /** Limits the work for one path. */
@@ -87,12 +112,20 @@ export function listElementSchemas(
 
 /** Whether `properties` or `required` names a member of the document, in the schema or in one that applies in its place. */
 export function declaresMember(root: SchemaNode, name: Uint8Array): boolean {
+  return listInPlace(root).some((node) => lists(node, name));
+}
+
+function lists({ object }: SchemaNode, name: Uint8Array): boolean {
+  return object?.properties?.get(name) !== undefined;
+}
+
+/** A schema, and those that it applies to the same value. */
+function listInPlace(root: SchemaNode): readonly SchemaNode[] {
   const nodes = new Set([root]);
-  for (const { object, applicators } of nodes) {
-    if (object?.properties?.get(name) !== undefined) return true;
+  for (const { applicators } of nodes) {
     const { allOf = [], anyOf = [], oneOf = [], whenTrue, whenFalse } = applicators ?? {};
     for (const node of [...allOf, ...anyOf, ...oneOf, whenTrue, whenFalse])
       if (node !== undefined) nodes.add(node);
   }
-  return false;
+  return [...nodes];
 }

@@ -93,6 +93,11 @@ export class Schema {
     return findPossibleTypes(this.#root, path, otherThan);
   }
 
+  /** As {@link findTypes}. A member of a union has the types of the alternatives that list it, although the others may allow it. */
+  findDeclaredTypes(path: readonly PathStep[], ...otherThan: readonly string[]): number {
+    return findPossibleTypes(this.#root, path, otherThan, true);
+  }
+
   /** See {@link listOtherNames}. */
   listOtherNames(path: readonly PathStep[], name: string): readonly string[] | undefined {
     return listOtherNames(this.#root, path, name);

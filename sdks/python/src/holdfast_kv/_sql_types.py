@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 from datetime import date, timedelta
+from decimal import Decimal
 from typing import Any, get_args
 
 from ._codecs import snapshot
@@ -23,7 +24,7 @@ def encode_parameters(parameters: Sequence[Any]) -> dict[str, Any]:
 def _find_type(value: Any) -> str:
     """A list has the type of its elements."""
     elements = [one for one in value if one is not None] if isinstance(value, list | tuple) else [value]
-    for name, kind in (("time", date), ("duration", timedelta)):
+    for name, kind in (("time", date), ("duration", timedelta), ("decimal", Decimal)):
         if elements and all(isinstance(element, kind) for element in elements):
             return name
     return "json"

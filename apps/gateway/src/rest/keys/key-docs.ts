@@ -80,7 +80,7 @@ export const FIELD_CONDITION = [
   parameter(
     'query',
     'parameter_types',
-    'Their types, separated by commas: `json`, `time` or `duration`.',
+    'Their types, separated by commas: `json`, `time`, `duration` or `decimal`.',
     text,
   ),
 ];

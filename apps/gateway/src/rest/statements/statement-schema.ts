@@ -30,7 +30,7 @@ export const statementSchema = z.strictObject({
     .max(STATEMENT_PARAMETERS_MAX)
     .optional()
     .describe(
-      'The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, or an array of them.',
+      'The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, and a decimal is a number. Each can also be an array of those.',
     ),
   cursor: z
     .string()

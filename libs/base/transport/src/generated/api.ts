@@ -816,7 +816,7 @@ export type PutKeyQuery = {
     readonly where?: string | undefined;
     /** A JSON array with the values of `$1`, `$2` … in `where`. */
     readonly parameters?: string | undefined;
-    /** Their types, separated by commas: `json`, `time` or `duration`. */
+    /** Their types, separated by commas: `json`, `time`, `duration` or `decimal`. */
     readonly parameterTypes?: string | undefined;
     /** The body is a JSON Patch. Its result for the stored document, or for an empty object, is put with the type of the request. */
     readonly patch?: boolean | undefined;
@@ -838,7 +838,7 @@ export type PatchKeyQuery = {
     readonly where?: string | undefined;
     /** A JSON array with the values of `$1`, `$2` … in `where`. */
     readonly parameters?: string | undefined;
-    /** Their types, separated by commas: `json`, `time` or `duration`. */
+    /** Their types, separated by commas: `json`, `time`, `duration` or `decimal`. */
     readonly parameterTypes?: string | undefined;
     /** Patch a key without a value as if it had an empty object. */
     readonly create?: boolean | undefined;
@@ -869,7 +869,7 @@ export type DeleteKeyQuery = {
     readonly where?: string | undefined;
     /** A JSON array with the values of `$1`, `$2` … in `where`. */
     readonly parameters?: string | undefined;
-    /** Their types, separated by commas: `json`, `time` or `duration`. */
+    /** Their types, separated by commas: `json`, `time`, `duration` or `decimal`. */
     readonly parameterTypes?: string | undefined;
     /** In a leaderless keyspace: how many replicas must have the write on disk. Default: the level of the keyspace. */
     readonly consistency?: 'one' | 'quorum' | 'all' | undefined;
@@ -1040,8 +1040,8 @@ export type ExecuteBatchBody = {
         readonly where?: string | undefined;
         /** An array with the values of `$1`, `$2` …: any JSON. */
         readonly parameters?: ReadonlyArray<unknown> | undefined;
-        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, or an array of them. */
-        readonly parameterTypes?: ReadonlyArray<'json' | 'time' | 'duration'> | undefined;
+        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, and a decimal is a number. Each can also be an array of those. */
+        readonly parameterTypes?: ReadonlyArray<'json' | 'time' | 'duration' | 'decimal'> | undefined;
         /** The result has `existed`. Costs a read. */
         readonly returnExisted?: true | undefined;
     } | {
@@ -1079,8 +1079,8 @@ export type ExecuteBatchBody = {
         readonly where?: string | undefined;
         /** An array with the values of `$1`, `$2` …: any JSON. */
         readonly parameters?: ReadonlyArray<unknown> | undefined;
-        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, or an array of them. */
-        readonly parameterTypes?: ReadonlyArray<'json' | 'time' | 'duration'> | undefined;
+        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, and a decimal is a number. Each can also be an array of those. */
+        readonly parameterTypes?: ReadonlyArray<'json' | 'time' | 'duration' | 'decimal'> | undefined;
         /** The result has `existed`. Costs a read. */
         readonly returnExisted?: true | undefined;
     } | {
@@ -1168,8 +1168,8 @@ export type ExecuteBatchBody = {
         readonly where?: string | undefined;
         /** An array with the values of `$1`, `$2` …: any JSON. */
         readonly parameters?: ReadonlyArray<unknown> | undefined;
-        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, or an array of them. */
-        readonly parameterTypes?: ReadonlyArray<'json' | 'time' | 'duration'> | undefined;
+        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, and a decimal is a number. Each can also be an array of those. */
+        readonly parameterTypes?: ReadonlyArray<'json' | 'time' | 'duration' | 'decimal'> | undefined;
         /** The result has `existed`. Costs a read. */
         readonly returnExisted?: true | undefined;
     } | {
@@ -1220,8 +1220,8 @@ export type ExecuteBatchBody = {
         readonly where?: string | undefined;
         /** An array with the values of `$1`, `$2` …: any JSON. */
         readonly parameters?: ReadonlyArray<unknown> | undefined;
-        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, or an array of them. */
-        readonly parameterTypes?: ReadonlyArray<'json' | 'time' | 'duration'> | undefined;
+        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, and a decimal is a number. Each can also be an array of those. */
+        readonly parameterTypes?: ReadonlyArray<'json' | 'time' | 'duration' | 'decimal'> | undefined;
         /** The result has `existed`. Costs a read. */
         readonly returnExisted?: true | undefined;
     }>;
@@ -1285,8 +1285,8 @@ export type ExecuteTransactionBody = {
         readonly where?: string | undefined;
         /** An array with the values of `$1`, `$2` …: any JSON. */
         readonly parameters?: ReadonlyArray<unknown> | undefined;
-        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, or an array of them. */
-        readonly parameterTypes?: ReadonlyArray<'json' | 'time' | 'duration'> | undefined;
+        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, and a decimal is a number. Each can also be an array of those. */
+        readonly parameterTypes?: ReadonlyArray<'json' | 'time' | 'duration' | 'decimal'> | undefined;
         /** In place of a key: `transaction.reads` of a statement, which would still have the same result. */
         readonly reads?: string | undefined;
     }> | undefined;
@@ -1401,8 +1401,8 @@ export type QueryBody = {
     readonly query: string;
     /** An array with the values of `$1`, `$2` …: any JSON. */
     readonly parameters?: ReadonlyArray<unknown> | undefined;
-    /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, or an array of them. */
-    readonly parameterTypes?: ReadonlyArray<'json' | 'time' | 'duration'> | undefined;
+    /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, and a decimal is a number. Each can also be an array of those. */
+    readonly parameterTypes?: ReadonlyArray<'json' | 'time' | 'duration' | 'decimal'> | undefined;
     /** `cursor` of the page before, with the same statement and parameters. */
     readonly cursor?: string | undefined;
     /** Rows of one page. A batch of an UPDATE or DELETE has at most 500. From 1 to 1,000. */
@@ -1450,8 +1450,8 @@ export type ExecuteStatementsBody = {
         readonly query: string;
         /** An array with the values of `$1`, `$2` …: any JSON. */
         readonly parameters?: ReadonlyArray<unknown> | undefined;
-        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, or an array of them. */
-        readonly parameterTypes?: ReadonlyArray<'json' | 'time' | 'duration'> | undefined;
+        /** The type of each parameter; default `json`. A time or a duration is a string of ISO 8601, and a decimal is a number. Each can also be an array of those. */
+        readonly parameterTypes?: ReadonlyArray<'json' | 'time' | 'duration' | 'decimal'> | undefined;
         /** How many rows the statement must change, or for a SELECT, return: a number, or inclusive bounds. Otherwise nothing is applied. */
         readonly expect?: number | {
             readonly min?: number | undefined;

@@ -18,8 +18,11 @@ import {
   notKeyError,
   notTimeError,
   unequalError,
+  unequalPartError,
 } from './mismatch-error.ts';
 import type { FieldList, RowView } from './row-view.ts';
+
+const PARSED_CHAR_STEPS = 10;
 
 export type Test = (view: RowView) => Truth;
 
@@ -130,6 +133,8 @@ function compileDiagnosis(
   const diagnose: Diagnose = (view, truth) => {
     const { key } = view.row;
     const [first, ...rest] = operands.map((operand, i): Found => ({ key, operand, value: values[i](view) }));
+    if (isOverlap(predicate))
+      return isChange && truth === false ? diagnoseOverlap([first, rest[0]], view) : undefined;
     // A value that has been found is equal to something, whatever else the list has.
     if (
       !isComparison(predicate) ||
@@ -148,7 +153,8 @@ function compileDiagnosis(
       return found && others.length > 0 ? notTimeError(found) : undefined;
     }
     const other = others.find(({ value }) => typeName(value) !== typeName(first.value));
-    if (other === undefined) return undefined;
+    if (other === undefined)
+      return isChange && isEquality(predicate) ? diagnoseParts(first, others, view) : undefined;
     if (isKey(first.operand, fields)) return notKeyError(other);
     if (isKey(other.operand, fields)) return notKeyError(first);
     if (!isChange || !isEquality(predicate)) return undefined;
@@ -167,18 +173,63 @@ function compileDiagnosis(
   };
 }
 
+function diagnoseOverlap(arrays: readonly Found[], view: RowView): MismatchError | undefined {
+  const [stored, given] = (arrays[0].operand.kind === 'literal' ? arrays.toReversed() : arrays).map((array) =>
+    toElements(array, false, view).filter(({ value }) => !isNull(value)),
+  );
+  for (const element of stored) {
+    const other = given.find(({ value }) => typeName(value) !== typeName(element.value));
+    if (other !== undefined) return unequalError(element, other.value);
+  }
+  return undefined;
+}
+
+/** @param others of the type of the first */
+function diagnoseParts(
+  first: Found,
+  others: readonly Found[],
+  { budget }: RowView,
+): MismatchError | undefined {
+  const parse = ({ value }: Found): unknown => {
+    if (!(value instanceof JsonText)) return null;
+    budget.charge(PARSED_CHAR_STEPS * value.text.length);
+    return JSON.parse(value.text);
+  };
+  const parsed = parse(first);
+  const other = parsed === null ? undefined : others.find((one) => differsInType(parsed, parse(one)));
+  return other && unequalPartError(first.operand.kind === 'literal' ? other : first);
+}
+
+/** Whether some path leads to values of different types, other than null. */
+function differsInType(a: unknown, b: unknown): boolean {
+  if (a === null || b === null) return false;
+  if (typeof a !== typeof b || Array.isArray(a) !== Array.isArray(b)) return true;
+  const members = b as Readonly<Record<string, unknown>>;
+  return (
+    typeof a === 'object' &&
+    Object.entries(a).some(
+      ([name, part]) => Object.hasOwn(members, name) && differsInType(part, members[name]),
+    )
+  );
+}
+
 /** The values that a predicate tests. */
 function listInputs(predicate: Expression): readonly Expression[] {
   if (predicate.kind === 'quantifier') return [predicate.array];
   if (predicate.kind === 'in') {
     // The test reads no operand then, and a check is compiled too late to add fields to the view.
     if (predicate.items.length === 0) return [literal(predicate.at, null)];
-    // One constant of each type is enough.
-    const items = new Map(predicate.items.map((item) => [literalType(item) ?? item, item]));
+    // One constant of each scalar type is enough.
+    const items = new Map(
+      predicate.items.map((item) => {
+        const type = literalType(item);
+        return [type === undefined || type === 'array' || type === 'object' ? item : type, item];
+      }),
+    );
     return [predicate.operand, ...items.values()];
   }
   const isOperator = isComparison(predicate) || predicate.kind === 'isNull' || predicate.kind === 'like';
-  return isOperator ? listOperands(predicate) : [predicate];
+  return isOperator || isOverlap(predicate) ? listOperands(predicate) : [predicate];
 }
 
 const SAMPLES: Readonly<Record<TypeName, Value>> = {
@@ -206,8 +257,15 @@ function isComparison({ kind }: Expression): boolean {
   return kind === 'comparison' || kind === 'in' || kind === 'element';
 }
 
+export function isOverlap(
+  part: Expression,
+): part is Expression & { readonly kind: 'call'; readonly name: 'ARRAY_OVERLAP' } {
+  return part.kind === 'call' && part.name === 'ARRAY_OVERLAP';
+}
+
 function isEquality(part: Expression): boolean {
-  return part.kind === 'comparison' ? part.operator === '=' || part.operator === '<>' : isComparison(part);
+  if (part.kind === 'comparison') return part.operator === '=' || part.operator === '<>';
+  return isComparison(part) || isOverlap(part);
 }
 
 function comparesTimes(part: Expression): boolean {

@@ -13,16 +13,23 @@ import { type Literal, literalType } from '../program/placeholder.ts';
 import { createCalculator, opposite } from '../value/arithmetic.ts';
 import { decodeValue, isArray, visitElements } from '../value/elements.ts';
 import { FUNCTIONS } from '../value/functions.ts';
+import { DigitsError } from '../value/precision.ts';
 import { LikePattern, PATTERN_CHAR_STEPS } from '../value/like.ts';
 import { callFunction } from '../value/scalar-function.ts';
 import { collationSteps, stepsOfJson, stepsOfScan, TIME_STEPS, valueSteps } from '../value/steps.ts';
 import { isNull, isSummable, toJsonText, toOrderedBytes, type Value, writeOrdered } from '../value/value.ts';
-import { type Test, withChecks, type WrapPredicate } from './checked-condition.ts';
+import { isOverlap, type Test, withChecks, type WrapPredicate } from './checked-condition.ts';
 import { compareOrdered, compareValues, MIRRORED, not, type Truth } from './compare.ts';
 import { fieldAgainstConstant, fieldIsNull } from './field-comparison.ts';
 import { hasElement } from './has-element.ts';
 import { compileMember } from './member.ts';
-import { CALL_MISMATCHES, describeType, notNumberError, throughArrayError } from './mismatch-error.ts';
+import {
+  digitsError,
+  CALL_MISMATCHES,
+  describeType,
+  notNumberError,
+  throughArrayError,
+} from './mismatch-error.ts';
 import type { FieldList, RowView } from './row-view.ts';
 
 export type Evaluate = (view: RowView) => Value;
@@ -129,30 +136,34 @@ export class Compiler {
       }
       case 'arithmetic':
         return this.#arithmetic(expression);
-      case 'call': {
-        const { name } = expression;
-        const called = FUNCTIONS[name];
-        const operands = expression.operands.map((operand) =>
-          OF_NUMBERS.has(name) ? this.#number(operand) : this.value(operand),
-        );
-        if (name === 'COALESCE') return firstValue(operands, null);
-        const precision = findPrecision(expression.operands, this.#fields.version);
-        const check = this.#checkCall(expression);
-        return (view) => {
-          const values = operands.map((operand) => operand(view));
-          const result = callFunction(called, values, view.budget, precision);
-          if (result === null) check?.(view, values[0]);
-          // The second operand of CAST is the name of the type.
-          if (name === 'CAST') return result ?? this.#noResult(`CAST to ${values[1] as string}`, [values[0]]);
-          return result ?? this.#noResult(called.isOperator ? called.usage : name, values);
-        };
-      }
+      case 'call':
+        // A check must see every predicate, also one that is an operand.
+        return this.#wrap && isOverlap(expression) ? this.test(expression) : this.#call(expression);
       case 'aggregate':
         // The planner has replaced aggregates by slots.
         throw new AssertionError('an aggregate is computed over groups');
       default:
         return this.test(expression);
     }
+  }
+
+  #call(expression: Expression & { readonly kind: 'call' }): Evaluate {
+    const { name } = expression;
+    const called = FUNCTIONS[name];
+    const operands = expression.operands.map((operand) =>
+      OF_NUMBERS.has(name) ? this.#number(operand) : this.value(operand),
+    );
+    if (name === 'COALESCE') return firstValue(operands, null);
+    const precision = findPrecision(expression.operands, this.#fields.version);
+    const check = this.#checkCall(expression);
+    return (view) => {
+      const values = operands.map((operand) => operand(view));
+      const result = callFunction(called, values, view.budget, precision);
+      if (result === null) check?.(view, values[0]);
+      // The second operand of CAST is the name of the type.
+      if (name === 'CAST') return result ?? this.#noResult(`CAST to ${values[1] as string}`, [values[0]]);
+      return result ?? this.#noResult(called.isOperator ? called.usage : name, values);
+    };
   }
 
   /**
@@ -297,7 +308,8 @@ export class Compiler {
       case 'like':
         return this.#like(expression.operand, expression.pattern, expression.escape);
       default: {
-        const evaluate = this.value(expression);
+        const evaluate =
+          this.#wrap && isOverlap(expression) ? this.#call(expression) : this.value(expression);
         return (view) => {
           const value = evaluate(view);
           // Any other value is unknown, so NOT does not match it either.
@@ -375,7 +387,8 @@ export class Compiler {
     };
   }
 
-  #arithmetic({ operator, ...sides }: Expression & { readonly kind: 'arithmetic' }): Evaluate {
+  #arithmetic(sides: Expression & { readonly kind: 'arithmetic' }): Evaluate {
+    const { operator } = sides;
     const [left, right] = [sides.left, sides.right].map((side) =>
       operator === '||' ? this.value(side) : this.#number(side),
     );
@@ -385,7 +398,12 @@ export class Compiler {
     );
     return (view) => {
       const [a, b] = [left(view), right(view)];
-      return calculate(a, b, view.budget) ?? this.#noResult(operator, [a, b]);
+      try {
+        return calculate(a, b, view.budget) ?? this.#noResult(operator, [a, b]);
+      } catch (error) {
+        if (!(error instanceof DigitsError) || this.#checks === 'none') throw error;
+        throw digitsError({ key: view.row.key, operand: sides }, error);
+      }
     };
   }
 

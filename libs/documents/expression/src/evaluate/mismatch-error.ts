@@ -4,6 +4,7 @@ import { ALL_ELEMENTS, type Expression } from '../program/expression.ts';
 import { findExpression } from '../program/operands.ts';
 import { isArray, listElements } from '../value/elements.ts';
 import { FieldError } from '../value/field-error.ts';
+import type { DigitsError } from '../value/precision.ts';
 import { isSummable, typeName, type Value } from '../value/value.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
 
@@ -119,6 +120,25 @@ export function unequalError(found: Found, other: Value): MismatchError {
     const advice = cast === undefined ? `test TYPE(${name}) = '${type}' too` : adviseCast(found, name, cast);
     return `the row would be changed only because that is not equal to ${describeType(other)}: ${advice}`;
   });
+}
+
+/** @param found its operand is the calculation */
+export function digitsError({ key, operand }: Omit<Found, 'value'>, { message }: DigitsError): MismatchError {
+  const field = findExpression(operand, ({ kind }) => kind === 'path');
+  return new MismatchError(
+    key,
+    field?.kind === 'path' ? field.path : undefined,
+    (name) => `a calculation with ${name} fails, because ${message}`,
+  );
+}
+
+/** For arrays and objects that have values of different types in one place. */
+export function unequalPartError(found: Found): MismatchError {
+  return toError(
+    found,
+    () =>
+      'the row would be changed only because a value in it has another type than the one that it is compared with: compare its parts, with casts',
+  );
 }
 
 /** @param steps how many steps of the path lead to an array */

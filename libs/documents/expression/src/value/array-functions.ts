@@ -2,11 +2,13 @@ import { decodeUtf8, utf8 } from '@holdfast/io';
 import { JSON_DEPTH_MAX, skipValue } from '@holdfast/json';
 import { CostError } from './cost-error.ts';
 import { ExactSum } from './exact-sum.ts';
-import { isArray, visitElements } from './elements.ts';
+import { isArray, listElements, visitElements } from './elements.ts';
 import { GroupKeyMap, toGroupKey } from './group-key.ts';
+import { INTERVAL_FUNCTIONS } from './interval.ts';
 import type { Precision } from './precision.ts';
-import type { FunctionTable } from './scalar-function.ts';
-import { valueSteps } from './steps.ts';
+import type { FunctionTable, ScalarFunction } from './scalar-function.ts';
+import { TIME_STEPS, valueSteps } from './steps.ts';
+import { toInstant } from './time-functions.ts';
 import { isNull, isSummable, JsonText, toJsonText, type Value } from './value.ts';
 import type { WorkBudget } from './work-budget.ts';
 
@@ -48,13 +50,52 @@ function append([array, value]: readonly Value[], budget: WorkBudget): Value {
   return toCompound(`${head}${head === '[' ? '' : ','}${toJsonText(value) ?? 'null'}]`, budget);
 }
 
+/** A form that all spellings of a value have in common, and that has their order. Any other value stays as it is. */
+type Normalize = (value: Value, budget: WorkBudget) => Value;
+
+const normalizeTime: Normalize = (value, budget) => {
+  budget.charge(TIME_STEPS);
+  const instant = toInstant(value);
+  return instant === undefined ? value : new JsonText(`[${instant.ms},${instant.ns}]`);
+};
+
+const normalizeDuration: Normalize = (value, budget) =>
+  INTERVAL_FUNCTIONS.INTERVAL.call([value], budget, 'operands') ?? value;
+
+/** The functions for an array whose elements are compared in a normal form. */
+function forElements(type: string, normalize: Normalize): FunctionTable {
+  const internal = { isOperator: true, since: 7 } as const;
+  const normalizeAll: ScalarFunction['call'] = ([array], budget) =>
+    isArray(array)
+      ? toArray(
+          listElements(array, budget).map((element) => normalize(element, budget)),
+          budget,
+        )
+      : array;
+  return {
+    [`${type}_ARRAY`]: { ...internal, usage: 'array', operands: [1, 1], call: normalizeAll },
+    [`${type}_ARRAY_REMOVE`]: {
+      ...internal,
+      usage: 'ARRAY_REMOVE(array, value)',
+      operands: [2, 2],
+      embeds: true,
+      call: (operands, budget) => remove(operands, budget, normalize),
+    },
+  };
+}
+
+function toArray(values: readonly Value[], budget: WorkBudget): Value {
+  budget.charge(OPERAND_STEPS * values.length);
+  return toCompound(`[${values.map((value) => toJsonText(value) ?? 'null').join()}]`, budget);
+}
+
 /** The other elements stay as they are written. */
-function remove([array, value]: readonly Value[], budget: WorkBudget): Value {
+function remove([array, value]: readonly Value[], budget: WorkBudget, normalize: Normalize): Value {
   if (!isArray(array)) return null;
-  const removed = toKey(value, budget);
+  const removed = toKey(normalize(value, budget), budget);
   const kept: string[] = [];
   visitElements(array, budget, (element, written) => {
-    if (toKey(element, budget) !== removed) kept.push(decodeUtf8(written) ?? 'null');
+    if (toKey(normalize(element, budget), budget) !== removed) kept.push(decodeUtf8(written) ?? 'null');
     return true;
   });
   return new JsonText(`[${kept.join()}]`);
@@ -92,10 +133,7 @@ export const ARRAY_FUNCTIONS: FunctionTable = {
     usage: 'JSON_ARRAY(value, …)',
     operands: [0, OPERANDS_MAX],
     embeds: true,
-    call: (values, budget) => {
-      budget.charge(OPERAND_STEPS * values.length);
-      return toCompound(`[${values.map((value) => toJsonText(value) ?? 'null').join()}]`, budget);
-    },
+    call: toArray,
   },
   JSON_OBJECT: {
     usage: 'JSON_OBJECT(name, value, …)',
@@ -104,7 +142,14 @@ export const ARRAY_FUNCTIONS: FunctionTable = {
     call: makeObject,
   },
   ARRAY_APPEND: { usage: 'ARRAY_APPEND(array, value)', operands: [2, 2], embeds: true, call: append },
-  ARRAY_REMOVE: { usage: 'ARRAY_REMOVE(array, value)', operands: [2, 2], embeds: true, call: remove },
+  ARRAY_REMOVE: {
+    usage: 'ARRAY_REMOVE(array, value)',
+    operands: [2, 2],
+    embeds: true,
+    call: (operands, budget) => remove(operands, budget, (value) => value),
+  },
+  ...forElements('TIME', normalizeTime),
+  ...forElements('INTERVAL', normalizeDuration),
   ARRAY_SUM: { usage: 'ARRAY_SUM(array)', operands: [1, 1], usesDecimals: true, call: sum },
   ARRAY_OVERLAP: { usage: 'ARRAY_OVERLAP(array, array)', operands: [2, 2], call: overlap },
 };

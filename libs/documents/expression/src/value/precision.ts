@@ -5,6 +5,9 @@ import { Decimal, isInteger, isShort, type Numeric, toResult } from './decimal.t
 export const DECIMAL_DIGITS_MAX = 38;
 const COEFFICIENT_END = 10n ** BigInt(DECIMAL_DIGITS_MAX);
 
+/** A decimal would have more than {@link DECIMAL_DIGITS_MAX} digits. */
+export class DigitsError extends CostError {}
+
 /**
  * How an operation returns a result that is not a double. Results of integers are always exact.
  *
@@ -68,10 +71,10 @@ export function toDecimalResult({ coefficient, exponent }: Decimal): Decimal {
   return new Decimal(coefficient, exponent, exponent >= 0);
 }
 
-/** {@link toDecimalResult} within the limit. @throws CostError for more than {@link DECIMAL_DIGITS_MAX} digits */
+/** {@link toDecimalResult} within the limit. @throws DigitsError */
 export function checkDecimal(exact: Decimal): Decimal {
   if (fitsDecimal(exact)) return toDecimalResult(exact);
-  throw new CostError(
+  throw new DigitsError(
     `a decimal has at most ${DECIMAL_DIGITS_MAX} significant digits, and this result has more: apply ROUND to its operands`,
   );
 }

@@ -1,4 +1,5 @@
 import {
+  ALL_ELEMENTS,
   type Assignment,
   ATOMIC_ROWS_MAX,
   type Expression,
@@ -23,12 +24,19 @@ import type {
   Syntax,
 } from '../language/ast.ts';
 import type { TracedBindings } from './binding-trace.ts';
-import { type Bindings, type NamedField, type PinnedBindings, pinTypes } from './bindings.ts';
+import {
+  type Bindings,
+  encodeFieldName,
+  type FieldName,
+  type NamedField,
+  type PinnedBindings,
+  pinTypes,
+} from './bindings.ts';
 import { ExpressionBinder } from './expression-binder.ts';
 import { withGroupedDurations } from './grouped-durations.ts';
 import { listResultColumns, type ResultColumn } from './result-columns.ts';
 import { withRowKeys } from './table-keys.ts';
-import { affectsResults, typeOf } from './types.ts';
+import { affectsResults, toFamily, typeOf } from './types.ts';
 
 /** Most rows that `OFFSET` skips. Sums with page sizes stay safe integers. */
 const OFFSET_MAX = 2 ** 40;
@@ -50,8 +58,8 @@ export function bindStatement(
   block: QueryBlock = query,
 ): BoundStatement {
   const expressions = new ExpressionBinder(query.text, bindings);
-  const statement = new StatementBinder(expressions).statement(block.statement);
   for (const field of query.targets) expressions.bind(field);
+  const statement = new StatementBinder(expressions).statement(block.statement);
   expressions.build.finish();
   return {
     statement: addRowKeys(statement, bindings),
@@ -81,9 +89,13 @@ type Select<E = Expression> = SelectStatement<E> | JoinStatement<E>;
 
 class StatementBinder {
   readonly #expressions: ExpressionBinder;
+  /** The changed fields that are not written from `_value`, by {@link encodeFieldName}. */
+  readonly #named: ReadonlySet<string>;
 
+  /** @param expressions has bound the changed fields, and no others */
   constructor(expressions: ExpressionBinder) {
     this.#expressions = expressions;
+    this.#named = new Set(expressions.fields.fields.map(encodeFieldName));
     expressions.bindSubquery = ({ statement }) => this.#select(statement).items?.[0].expression;
   }
 
@@ -276,17 +288,29 @@ class StatementBinder {
   }
 
   #assignments(keyspace: string, assignments: readonly Assignment<Syntax>[]): readonly Assignment[] {
-    const { build, bind, fields } = this.#expressions;
     return assignments.map(({ path, value }) => {
-      const type = fields.findType({ keyspace, steps: path });
-      return {
-        path,
-        value:
-          type === undefined
-            ? bind(value)
-            : build.types.assign(bind(value), type, formatPath(path) || '_value'),
-      };
+      const field = { keyspace, steps: path };
+      return { path, value: this.#assigned(field, value, this.#named.has(encodeFieldName(field))) };
     });
+  }
+
+  /** The parts of `{…}` and `[…]` are assigned to the parts of their field. @param isNamed the schema must list the members */
+  #assigned({ keyspace, steps }: FieldName, syntax: Syntax, isNamed: boolean): Expression {
+    const { build, bind, fields } = this.#expressions;
+    const type = fields.findType({ keyspace, steps });
+    if (type === undefined) return bind(syntax);
+    if (syntax.kind !== 'call' || syntax.name !== `JSON_${toFamily(type)?.toUpperCase()}`)
+      return build.types.assign(bind(syntax), type, formatPath(steps) || '_value');
+    const parts = syntax.operands.map((part, i) => {
+      if (type !== 'object')
+        return this.#assigned({ keyspace, steps: [...steps, ALL_ELEMENTS] }, part, isNamed);
+      const name = i % 2 === 1 ? syntax.operands[i - 1] : undefined;
+      if (name?.kind !== 'literal' || typeof name.value !== 'string') return bind(part);
+      const member = { keyspace, steps: [...steps, name.value], at: name.at };
+      if (isNamed) fields.fields.push(member);
+      return this.#assigned(member, part, isNamed);
+    });
+    return build.call(syntax.name, syntax.at, parts);
   }
 
   #condition(syntax: Syntax | undefined): Expression | undefined {

@@ -2,6 +2,7 @@ import {
   type ExpressionType,
   isArray,
   isNull,
+  isNumeric,
   type JsonText,
   listElements,
   parseCalendarInterval,
@@ -45,10 +46,16 @@ export interface FieldTypes {
   findKey(keyspace: string): KeySchema | undefined;
 }
 
-/** `json` is the type that the value shows. A time or a duration is a string of ISO 8601, or an array of such strings. */
-export const PARAMETER_TYPES = ['json', 'time', 'duration'] as const;
+/** `json` is the type that the value shows. A time or a duration is a string of ISO 8601, and a decimal is a number; or each is an array of those. */
+export const PARAMETER_TYPES = ['json', 'time', 'duration', 'decimal'] as const;
 
 export type ParameterType = (typeof PARAMETER_TYPES)[number];
+
+const PARAMETER_TESTS = {
+  time: (value: Value): boolean => toInstant(value) !== undefined,
+  duration: (value: Value): boolean => parseCalendarInterval(value) !== undefined,
+  decimal: isNumeric,
+};
 
 /** The values of `$1`, `$2` … */
 export interface Parameters {
@@ -135,10 +142,9 @@ export function parseParameters({ parameters, parameterTypes = [] }: Parameters)
     budget ??= new WorkBudget('parsing the parameters');
     for (const one of isArray(value) ? listElements(value, budget) : [value]) {
       budget.charge(TIME_STEPS);
-      if (!isNull(one) && (type === 'time' ? toInstant(one) : parseCalendarInterval(one)) === undefined)
-        throw new QueryRequestError(
-          `${subject} has the type ${type}, but is no ${type} in the form of ISO 8601`,
-        );
+      if (isNull(one) || PARAMETER_TESTS[type](one)) continue;
+      const form = type === 'decimal' ? 'number' : `${type} in the form of ISO 8601`;
+      throw new QueryRequestError(`${subject} has the type ${type}, but is no ${form}`);
     }
     return { text, value, type };
   });

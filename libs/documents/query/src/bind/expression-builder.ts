@@ -25,7 +25,7 @@ import type { WrittenType } from '../language/ast.ts';
 import { deriveConstant, testConstants } from './binding-trace.ts';
 import { CASTS, findResultType, SIGNATURES } from './signatures.ts';
 import { type Fail, TypeChecker } from './type-checker.ts';
-import { computedNull, PREDICATES, toArrayType, toElementType, typeOf, withType } from './types.ts';
+import { computedNull, PREDICATES, toArrayType, toElementType, toFamily, typeOf, withType } from './types.ts';
 
 const NULL_COMPARED = 'nothing compares with NULL: use IS NULL or IS NOT NULL';
 /** Most elements, and characters, of all constant arrays of a statement that are searched in indexes like the list of `IN (…)`. */
@@ -115,7 +115,9 @@ export class ExpressionBuilder {
     at: number,
     ...sides: readonly [Expression, Expression]
   ): Expression {
-    const [left, right] = this.types.compare(...sides).map((side) => this.#refuseNull(side));
+    const [left, right] = this.#normalizeArrays(this.types.compare(...sides)).map((side) =>
+      this.#refuseNull(side),
+    );
     return { kind: 'comparison', at, operator, left, right };
   }
 
@@ -210,7 +212,7 @@ export class ExpressionBuilder {
 
   /** The same as an OR of equalities. */
   #search(at: number, searched: Expression, written: readonly Expression[]): Expression {
-    const [operand, ...items] = this.#conformAll([searched, ...written]);
+    const [operand, ...items] = this.#normalizeArrays(this.#conformAll([searched, ...written]));
     return { kind: 'in', at, operand, items: items.map((item) => this.#refuseNull(item)) };
   }
 
@@ -350,7 +352,17 @@ export class ExpressionBuilder {
     const { isOperator, usage } = FUNCTIONS[name];
     const checked = this.checkOperands(name, written, isOperator === true ? `"${usage}"` : name);
     const operands = this.#withElements(name, checked);
-    return this.#fold(name, at, operands, findResultType(name, operands));
+    const spelled =
+      name === 'ARRAY_REMOVE' && findSpelledType([toElementType(operands[0].type), operands[1].type]);
+    return this.#fold(spelled ? `${spelled}_${name}` : name, at, operands, findResultType(name, operands));
+  }
+
+  /** Values that are compared with each other. If one is an array of times or durations, their spellings must not count. */
+  #normalizeArrays(values: readonly Expression[]): readonly Expression[] {
+    const spelled = findSpelledType(values.map(({ type }) => toElementType(type)));
+    return values.map((one) =>
+      spelled && !isNullLiteral(one) ? this.#fold(`${spelled}_ARRAY`, one.at, [one], undefined) : one,
+    );
   }
 
   /** The operands of a function that takes or makes the elements of an array. */
@@ -362,7 +374,10 @@ export class ExpressionBuilder {
       return operands.map((operand) => types.toSortable(operand));
     if (name === 'ARRAY_APPEND' || name === 'ARRAY_REMOVE')
       return [array, types.assign(other, toElementType(array.type), subject())];
-    if (name === 'ARRAY_OVERLAP') types.checkElements(other, toElementType(array.type), subject());
+    if (name === 'ARRAY_OVERLAP') {
+      types.matchElements(other, array);
+      return this.#normalizeArrays(operands);
+    }
     if (name === 'ARRAY_SUM') types.checkElements(array, 'number', 'an element for ARRAY_SUM');
     return operands;
   }
@@ -417,6 +432,14 @@ export class ExpressionBuilder {
     if (isNullLiteral(operand)) this.#refusals.push({ at: operand.at, reason });
     return operand;
   }
+}
+
+/** The first of these types whose values have several spellings, as the names of the functions for its arrays have it. */
+function findSpelledType(types: readonly (ExpressionType | undefined)[]): string | undefined {
+  return types
+    .map(toFamily)
+    .find((family) => family === 'time' || family === 'interval')
+    ?.toUpperCase();
 }
 
 export function isConstant(expression: Expression, value: boolean): boolean {

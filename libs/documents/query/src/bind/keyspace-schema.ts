@@ -77,13 +77,13 @@ function findType(schema: Schema, steps: readonly Step[]): ExpressionType | unde
 /** Null can be an alternative, but no other type. */
 function findValueType(schema: Schema, steps: readonly Step[]): ValueType | undefined {
   const path = toPath(steps);
-  const possible = schema.findTypes(path);
+  const possible = schema.findDeclaredTypes(path);
   const types = possible & ~JsonType.null;
   return TYPES.find(([, json, ...formats]) => {
     const isAlone = types !== 0 && (types & ~json) === 0;
     if (formats.length === 0) return isAlone;
     // `format` without `type` declares a type too, although it lets other values pass.
-    return (isAlone || possible === ANY_TYPE) && (schema.findTypes(path, ...formats) & json) === 0;
+    return (isAlone || possible === ANY_TYPE) && (schema.findDeclaredTypes(path, ...formats) & json) === 0;
   })?.[0];
 }
 

@@ -105,7 +105,19 @@ export class TypeChecker {
     if (this.stored.has(operand) && !isStrict) return operand;
     if (family === 'interval' && typeOf(operand) === undefined)
       return { kind: 'call', at: operand.at, name: 'AS_INTERVAL', operands: [operand], type: 'interval' };
+    if (family === 'array') this.matchElements(operand, other);
     return this.expect(operand, [family], () => `${this.quote(other) ?? 'the other value'} is`);
+  }
+
+  /** The elements of two arrays are compared with each other. */
+  matchElements(...arrays: readonly [Expression, Expression]): void {
+    for (const [one, other] of [arrays, arrays.toReversed()])
+      if (other.kind !== 'literal' && !this.stored.has(one))
+        this.checkElements(
+          one,
+          toElementType(other.type),
+          `an element of ${this.quote(other) ?? 'the array'}`,
+        );
   }
 
   /** The elements of an array are compared with an operand. Returns the array, whose durations have become intervals if it is a constant. */

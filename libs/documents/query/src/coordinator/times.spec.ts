@@ -90,7 +90,7 @@ describe.each(['typed', 'plain'])('in the keyspace %s', (keyspace) => {
     ['due::timestamptz IS NULL', '4 5 6'],
     ["due::text = '2026-12-18'", '3'],
     ["due::text LIKE '2026-12-17%'", '0'],
-    ["days = ['2026-12-18']", '3'],
+    ["days = [DATE '2026-12-18']", '2 3'],
   ])('%s finds "%s"', async (where, keys) => {
     expect(await select(`SELECT _key FROM ${keyspace} WHERE ${where}`)).toBe(keys);
   });

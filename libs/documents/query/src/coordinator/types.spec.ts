@@ -23,12 +23,28 @@ const ORDER = {
     either: { type: ['string', 'integer'] },
     extra: { type: 'object' },
     loose: { type: 'object', properties: { a: TEXT }, additionalProperties: {} },
+    seen: { type: 'array', items: { type: 'string', format: 'date-time' } },
+    event: nullable({
+      oneOf: [
+        { type: 'object', properties: { kind: { const: 'call' }, took: DURATION } },
+        { type: 'object', properties: { kind: { const: 'mail' }, words: INTEGER } },
+      ],
+    }),
+    any_event: { anyOf: [{ type: 'object', properties: { words: INTEGER } }, { type: 'object' }] },
     pet: { oneOf: [{ properties: { barks: true } }, { properties: { meows: true } }] },
   },
 };
 
 const ROWS = ['PT9M', 'PT10H', 'PT600M', 'P1DT0.5S', null].map((took, i) =>
-  makeRow(String(i), { customer_id: i, took, laps: took === null ? [] : [took], note: 'x', legacy: i }),
+  makeRow(String(i), {
+    customer_id: i,
+    took,
+    laps: took === null ? [] : [took],
+    seen: [`2026-01-01T12:00:00+0${i}:00`],
+    event: took === null ? { kind: 'mail' } : { kind: 'call', took },
+    note: 'x',
+    legacy: i,
+  }),
 );
 const cluster = new MemoryCluster();
 cluster.keyspaces.set('orders', { rows: ROWS, splits: ['2'], schema: ORDER });
@@ -73,6 +89,9 @@ describe('a statement whose known types cannot match is refused', () => {
     ['open <> 1', 'open is a boolean'],
     ['note', 'a condition is a boolean, and note is text'],
     ["tags <> 'a'", 'tags is an array'],
+    ['tags <> [1]', 'an element of tags is text'],
+    ['NOT ARRAY_OVERLAP($1, tags)', 'an element of tags is text', [1]],
+    ["event.words <> '1'", 'event.words is a number'],
     ['1 NOT IN tags', 'an element is text, and 1 is a number'],
     ["'x' IN note", 'or an array, and note is text'],
     ["ANY i IN items SATISFIES i.qty <> '1' END", 'i.qty is a number'],
@@ -107,7 +126,8 @@ describe('a statement whose known types cannot match is refused', () => {
     ["UPDATE orders SET customer_id = '1' WHERE TRUE", 'customer_id is a number'],
     ['UPDATE orders SET paid_at = note WHERE TRUE', 'write CAST(note AS TIMESTAMPTZ)'],
     ['UPDATE orders SET total = NOW() - paid_at WHERE TRUE', 'EXTRACT(EPOCH FROM'],
-    ['UPDATE orders SET tags = [1, 2] WHERE TRUE', 'an element of tags is text'],
+    ['UPDATE orders SET tags = [1, 2] WHERE TRUE', 'tags[*] is text'],
+    ["UPDATE orders SET items = [{qty: '1'}] WHERE TRUE", 'items[*].qty is a number'],
     ["INSERT INTO orders (_key, note) VALUES ('a', 1)", 'note is text'],
     [
       "INSERT INTO orders (_key) VALUES ('a') ON CONFLICT DO UPDATE SET note = excluded.total",
@@ -125,6 +145,7 @@ it.each([
   "COALESCE(either, 0) = 'a'",
   "extra.any = 1 AND loose.other = 'a' AND pet.barks AND pet.meows",
   'total > customer_id',
+  "any_event.words = 'many'",
   "_value.legacy = 'a' AND ANY x IN _value.items SATISFIES x.old END",
   '$1 IS NOT NULL AND customer_id = $1',
 ])('WHERE %s is well typed', async (where) => {
@@ -151,6 +172,7 @@ it.each([
   ['SELECT note.first FROM orders', 'has no field note.first'],
   ['SELECT pet.bark FROM orders', 'did you mean pet.barks?'],
   ['UPDATE orders SET payed_at = NOW() WHERE TRUE', 'did you mean paid_at?'],
+  ["UPDATE orders SET items = [{skuu: 'a'}] WHERE TRUE", 'did you mean items[*].sku?'],
   ['UPDATE orders REMOVE notes WHERE TRUE', 'did you mean note?'],
   ["INSERT INTO orders (_key, nte) VALUES ('a', 'b')", 'did you mean note?'],
   ['SELECT 1 FROM plain WHERE note IN (SELECT nota FROM orders)', 'did you mean note?'],
@@ -171,6 +193,12 @@ describe('durations', () => {
     ['took IN [$1, 10 * $1]', '1 2', hour],
     ["COALESCE(took, $1) < INTERVAL '2 hours'", '0 4', hour],
     ['took IS NULL', '4'],
+    ['laps = $1', '1 2', typed('duration', ['PT36000S'])],
+    ['ARRAY_OVERLAP(laps, [10 * $1])', '1 2', hour],
+    ['LENGTH(ARRAY_REMOVE(laps, 10 * $1)) = 0', '1 2 4', hour],
+    ['ARRAY_OVERLAP($1, seen)', '2', typed('time', ['2026-01-01T10:00:00Z'])],
+    ['seen > $1', '0 1', typed('time', ['2026-01-01T10:00:00.000001Z'])],
+    ['LENGTH(ARRAY_REMOVE(seen, $1)) = 0', '2', typed('time', '2026-01-01T10:00:00Z')],
   ])('WHERE %s finds "%s", with and without a schema', async (where, keys, ...parameters) => {
     for (const keyspace of ['orders', 'plain'])
       expect(await select(`SELECT _key FROM ${keyspace} WHERE ${where}`, ...parameters), keyspace).toBe(keys);
@@ -178,6 +206,8 @@ describe('durations', () => {
 
   it.each([
     ["SELECT _key FROM orders WHERE took < '1 hour'", '0'],
+    ["SELECT _key FROM orders WHERE event.took < '1 hour'", '0'],
+    ["SELECT _key FROM orders WHERE laps IN (['PT540S'], [])", '0 4'],
     ["SELECT _key FROM orders WHERE 'PT10H' = ANY(laps)", '1 2'],
     ['SELECT took FROM orders ORDER BY took DESC, _key', 'P1DT0.5S PT10H PT600M PT9M null'],
     ['SELECT took, COUNT(*) FROM orders GROUP BY took ORDER BY took', 'null,1 PT9M,1 PT10H,2 P1DT0.5S,1'],
@@ -214,6 +244,15 @@ it('the calls of one statement share no plan if their parameters differ in their
   ])
     expect(await select(`${text} FROM plain WHERE _key = '0'`, parameter)).toBe(result);
   await expect(select(text, typed('time', 'soon'))).rejects.toThrow('has the type time');
+});
+
+it('a parameter can be a decimal, and a result with too many digits names its row and field', async () => {
+  const text = "SELECT (customer_id + $1)::text FROM orders WHERE _key = '1'";
+  expect(await select(text, typed('decimal', 1e-20))).toBe('1.00000000000000000001');
+  await expect(select(text, typed('decimal', 1e-40))).rejects.toThrow(
+    'in the row "1", a calculation with customer_id fails, because a decimal has at most 38',
+  );
+  await expect(select(text, typed('decimal', '1'))).rejects.toThrow('but is no number');
 });
 
 it('every page names its columns with their types', async () => {

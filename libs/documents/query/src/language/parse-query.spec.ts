@@ -194,7 +194,7 @@ it.each([
   ['SELECT i.v FROM k JOIN j ON j._key = k._key, UNNEST(j.it) AS i', 'j.it j.it.*.v'],
   [
     "INSERT INTO k (_key, a) VALUES ('a', 1) ON CONFLICT (_key) DO UPDATE SET a = [EXCLUDED.b, excluded._value.c, excluded._key, excluded._value]",
-    'k.b k.a k.a',
+    'k.a k.a k.b',
   ],
 ])('lists the fields that a schema must allow: %s', (text, expected) => {
   const { fields } = bindQuery(text);

@@ -116,6 +116,10 @@ function listTests(
   const [written, ...constants] =
     kind === 'comparison' && operands[0].kind === 'literal' ? operands.toReversed() : operands;
   const field = withoutTimeCast(written);
+  if (field.type === 'interval') {
+    const name = formatExpression(listOperands(field).at(0) ?? field);
+    throw new DefinitionError(`the condition of an index cannot compare durations, such as ${name}`);
+  }
   if (field.kind !== 'path' || typeof field.path[0] !== 'string' || (kind === 'in' && constants.length === 0))
     throw refusal(condition);
   for (const constant of constants) {

@@ -3,6 +3,7 @@ import {
   DefinitionError,
   type DefinitionJson,
   encodeDefinition,
+  formatPath,
   type IndexFields,
   parseIndexField,
 } from '@holdfast/index';
@@ -38,6 +39,10 @@ export function compileIndexDefinition(
   }
   const fields = named.map((field, i): IndexFields[number] => {
     const type = schema.findType(paths[i]);
+    if (field.functions !== undefined && /^(?:number|decimal|boolean|object)/.test(type ?? ''))
+      throw new DefinitionError(
+        `${field.functions[0]} takes text, and the schema of ${keyspace} gives ${formatPath(paths[i])} the type ${type}`,
+      );
     // An index has the elements of an array too.
     const isTime = type === 'time' || (type === 'time[]' && field.steps === undefined);
     return isTime && field.functions === undefined ? { ...field, collation: 'time' } : field;

@@ -117,6 +117,23 @@ it('a schema cannot retype an index or a feed, and a restore keeps their types',
     });
   }));
 
+it('the parts of an object or an array are assigned by their declared types, and an index is checked', () =>
+  withRows(async (db) => {
+    const took = { type: 'string', format: 'duration' };
+    const laps = { type: 'array', items: { type: 'object', properties: { took } } };
+    await db.schemas.set('t', { ...TIMES, properties: { ...TIMES.properties, took, laps } });
+    await db.query("UPDATE t SET laps = [{took: INTERVAL '90 minutes'}] WHERE _key = 'a'");
+    await db.query("UPDATE t SET _value.laps = [{old: 1}] WHERE _key = 'b'");
+    expect(await db.query("SELECT laps FROM t WHERE _key < 'c'")).toEqual([
+      { laps: [{ took: 'PT1H30M' }] },
+      { laps: [{ old: 1 }] },
+    ]);
+    await expect(db.query('CREATE UNIQUE INDEX i ON t (LOWER(n))')).rejects.toThrow('LOWER takes text');
+    await expect(db.query("CREATE INDEX i ON t (n) WHERE took > '1 hour'")).rejects.toThrow(
+      'cannot compare durations, such as took',
+    );
+  }));
+
 it('every condition refuses a field that the schema forbids', () =>
   withRows(async (db, admin) => {
     const strict = { properties: { at: true, n: true }, additionalProperties: false };

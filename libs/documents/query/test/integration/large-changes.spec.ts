@@ -35,6 +35,6 @@ it('says how far a change had come when its keyspace was replaced', async () => 
   };
   const change = db.query('UPDATE t SET n = 1 WHERE TRUE', [], { pageSize: 2 }).changes();
   await expect(cluster.settle(change)).rejects.toThrow(
-    /2 rows were changed up to the key "b".*the keyspace has been replaced/,
+    /2 rows were changed up to the key "b".*the keyspace "t" has been replaced/,
   );
 });

@@ -172,7 +172,10 @@ it('reads a named row with one get, and reports the same usage, warnings and old
 it('refuses a leaderless keyspace as the general plan does', async () => {
   await within(client.keyspaces.create('loose', { replication: { mode: 'leaderless' } }));
   const request = { text: "SELECT * FROM loose WHERE _key = 'a'", parameters: [] };
-  expect(await run(best, request)).toEqual(['HF_UNSUPPORTED', 'a leaderless keyspace has no queries']);
+  expect(await run(best, request)).toEqual([
+    'HF_UNSUPPORTED',
+    expect.stringContaining('"loose": a leaderless keyspace has no queries'),
+  ]);
 });
 
 it('reads keys of several ranges at one revision, with every write that was acknowledged before', async () => {

@@ -220,6 +220,10 @@ describe('a change', () => {
     ['CASE WHEN n = 1 THEN FALSE ELSE TRUE END', 'CAST(n AS NUMERIC)'],
     ["'1' NOT IN tags", 'an element of tags is a number'],
     ["'1' <> ALL(tags)", 'is a number'],
+    ["NOT ARRAY_OVERLAP(tags, ['1'])", 'an element of tags is a number'],
+    ["ARRAY_OVERLAP(['1'], tags) = FALSE", 'an element of tags is a number'],
+    ["tags <> ['1']", 'a value in it has another type'],
+    ["items NOT IN ([], [{sku: 1}], [{sku: 'y'}])", 'a value in it has another type'],
     ['items.sku IS NULL', 'items[*].sku'],
     ["COALESCE(items.sku, '') = ''", 'items[*].sku'],
   ])('fails, and changes nothing, with %s', async (where, advice) => {

@@ -589,7 +589,7 @@ const TransactionState_c195 = is.object({
   readCommitted: is.boolean,
   writes: is.arrayOf(RequestedStep_4159),
 }, 'writes');
-const StatementRequest_ac17 = is.object({
+const StatementRequest_999f = is.object({
   atomic: is.oneOf(false),
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
   cursor: is.unicode,
@@ -604,7 +604,7 @@ const StatementRequest_ac17 = is.object({
   minRevision: is.number,
   onReads: is.callable,
   onRepeatable: is.callable,
-  parameterTypes: is.arrayOf(is.oneOf("duration", "json", "time")),
+  parameterTypes: is.arrayOf(is.oneOf("decimal", "duration", "json", "time")),
   parameters: is.arrayOf(is.unicode),
   permit: is.callable,
   permitAdmin: is.callable,
@@ -1399,7 +1399,7 @@ export const CLIENT = {
   watch: throws({ query: WatchQuery_80fe, sink: WatchSink_0357 }),
 };
 export const STATEMENTS = {
-  page: rejects({ request: StatementRequest_ac17 }),
+  page: rejects({ request: StatementRequest_999f }),
 };
 export const COORDINATION = {
   grantLease: rejects({ ttlMs: is.number, options: is.optional(WriteOptions_5b4a) }),

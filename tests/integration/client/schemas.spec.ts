@@ -90,8 +90,8 @@ describe.each(WAYS)('schemas through %s', (way) => {
       `SELECT _key FROM "default" WHERE _key IN (SELECT staus FROM ${name})`,
       `SELECT t.staus FROM "default" d JOIN ${name} t ON t._key = d.anything`,
       `DELETE FROM ${name} WHERE staus IS NULL`,
-      `SELECT _key FROM ${name} WHERE ANY e IN status SATISFIES e.v = 1 END`,
-      `SELECT e.v FROM ${name}, UNNEST(status) AS e`,
+      `SELECT _key FROM ${name} WHERE ANY e IN staus SATISFIES e.v = 1 END`,
+      `SELECT e.v FROM ${name}, UNNEST(staus) AS e`,
       `INSERT INTO ${name} (_key, status) VALUES ('a', 'open') ON CONFLICT (_key) DO UPDATE SET status = excluded.staus`,
     ];
     for (const statement of rejected)

@@ -576,9 +576,9 @@ describe('times', () => {
     expect(evolve(text, time)[1].slice(-2)).toEqual([toTime(field), setSchema(3)]);
   });
 
-  it('leaves a gap for a new alternative without the field, and for a first or dropped schema', () => {
+  it('leaves a gap for a first or dropped schema, and none for a new alternative without the field', () => {
     const [one, other] = [object({ kind: { const: 1 }, at: TIME }), object({ kind: { const: 2 } })];
-    expect(evolve(one, { anyOf: [one, other] })).toEqual([[toText('users.at'), setSchema(2)]]);
+    expect(evolve(one, { anyOf: [one, other] })).toEqual([[setSchema(2)]]);
     expect(listLines(change(withSchema(one), EMPTY_KEYSPACE, { drop: ['schema:users'] }))).toEqual([
       [toText('users.at'), 'ALTER KEYSPACE users DROP SCHEMA;'],
     ]);

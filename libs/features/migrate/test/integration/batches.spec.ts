@@ -55,7 +55,7 @@ it.each([
     for (const name of ['source', 'source_names', 'copy']) await client.keyspaces.create(name);
     for (const [n, key] of ['a', 'b', 'c'].entries()) {
       await client.keyspace('source').set(key, { n, tags: ['x'] }, key === 'c' ? { ttlMs: 3_600_000 } : {});
-      await client.keyspace('source_names').set(key, {}, { ttlMs: 3_600_000 });
+      await client.keyspace('source_names').set(key, {});
     }
     await expect(copy('n >= 0')).rejects.toThrow('a selected row expires');
     expect(await client.query('SELECT _key FROM copy').all()).toEqual([]);

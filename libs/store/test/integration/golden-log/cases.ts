@@ -452,6 +452,24 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
     ),
     condition("d::interval > '1 hour'", ['0', '1', '2']),
   ],
+  'arrays of times and durations': [
+    put([
+      '{"t":["2026-01-01T01:00:00+01:00","x"],"d":["PT60M",5]}',
+      '{"t":["2026-01-01T00:00:01Z"],"d":["P1D"]}',
+    ]),
+    condition("ARRAY_OVERLAP(t, [DATE '2026-01-01'])", ['0', '1']),
+    condition("d = [INTERVAL '24 hours']", ['0', '1']),
+    statement(
+      "UPDATE k SET t = ARRAY_REMOVE(t, DATE '2026-01-01'), d = ARRAY_REMOVE(d, INTERVAL '1 hour') WHERE TRUE",
+      ['0', '1'],
+    ),
+  ],
+  'parts of different types': [
+    put(['{"l":["2"],"o":{"a":"2"}}', '{"l":[3],"o":{"a":3}}']),
+    ...['0', '1'].flatMap((key) =>
+      ['l <> [2]', 'o <> {a: 2}', 'NOT ARRAY_OVERLAP(l, [2])'].map((text) => condition(text, [key])),
+    ),
+  ],
   'values that are no durations': [
     put(['{"d":"PT90M"}', '{"d":"P1M"}', '{"d":5}', '{}']),
     ...['0', '1', '2', '3'].map((key) => condition("d > INTERVAL '1 hour'", [key])),

@@ -454,13 +454,13 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
   ],
   'arrays of times and durations': [
     put([
-      '{"t":["2026-01-01T01:00:00+01:00","x"],"d":["PT60M",5]}',
-      '{"t":["2026-01-01T00:00:01Z"],"d":["P1D"]}',
+      '{"v":["2026-01-01T01:00:00+01:00","x"],"d":["PT60M",5]}',
+      '{"v":["2026-01-01T00:00:01Z"],"d":["P1D"]}',
     ]),
-    condition("ARRAY_OVERLAP(t, [DATE '2026-01-01'])", ['0', '1']),
+    condition("ARRAY_OVERLAP(v, [DATE '2026-01-01'])", ['0', '1']),
     condition("d = [INTERVAL '24 hours']", ['0', '1']),
     statement(
-      "UPDATE k SET t = ARRAY_REMOVE(t, DATE '2026-01-01'), d = ARRAY_REMOVE(d, INTERVAL '1 hour') WHERE TRUE",
+      "UPDATE k SET v = ARRAY_REMOVE(v, DATE '2026-01-01'), d = ARRAY_REMOVE(d, INTERVAL '1 hour') WHERE TRUE",
       ['0', '1'],
     ),
   ],

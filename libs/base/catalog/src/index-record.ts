@@ -37,6 +37,8 @@ export interface IndexRecord {
   readonly checksTypes?: true | undefined;
   /** With `claims`: complete in every range, so it cannot fail any more. */
   readonly isBuilt?: boolean | undefined;
+  /** Unique: it is being rebuilt after a recovery, or that has failed. See {@link awaitsRecovery}. */
+  readonly isRecovering?: true | undefined;
   /**
    * The index before a rebuild, which the ranges may still have. A unique one is kept until the new one is complete. With
    * `isBuilt`, this is the index to drop, which can also be a rebuild that has failed. `mayLackClaims`: it is from before a
@@ -68,6 +70,18 @@ export function isIndexName(name: string): boolean {
   return name.length <= INDEX_NAME_BYTES_MAX && /^[A-Za-z0-9][A-Za-z0-9_-]*$/.test(name);
 }
 
+/**
+ * Whether a unique index has not held since a recovery, so that its keyspace must not get new values.
+ *
+ * @param revision of the record
+ * @param recoveredAt see `Membership.recoveredAt`
+ */
+export function awaitsRecovery(record: IndexRecord, revision: number, recoveredAt: number): boolean {
+  const { claims, isGlobal, state, isRecovering, isBuilt } = record;
+  if (claims === undefined || isGlobal === true || state === 'dropping') return false;
+  return (isRecovering === true && isBuilt !== true) || (state !== 'failed' && revision < recoveredAt);
+}
+
 export function encodeIndexRecord(record: IndexRecord): Uint8Array {
   return utf8(JSON.stringify(record));
 }
@@ -92,6 +106,7 @@ export function decodeIndexRecord(bytes: Uint8Array): IndexRecord | undefined {
     ...(isGlobal === true && { isGlobal }),
     ...(json?.checksTypes === true && { checksTypes: true }),
     ...(isBuilt === true && { isBuilt }),
+    ...(json?.isRecovering === true && { isRecovering: true }),
     ...(isId(replaces?.id) && { replaces }),
   };
 }

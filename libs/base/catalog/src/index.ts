@@ -1,6 +1,7 @@
 export { API_KEY_PREFIX, type ApiKeyValidity, isApiKeyId } from './api-key.ts';
 export { LOG_SHIPPED_KEY } from './backup-state.ts';
 export {
+  awaitsRecovery,
   decodeIndexRecord,
   decodeIndexRequest,
   encodeIndexRecord,

@@ -80,6 +80,14 @@ export class MemberList {
     return Math.max(this.#membership?.recoveredAt ?? 0, this.#recovery?.revision ?? 0);
   }
 
+  /** The unique indexes with older records are rebuilt. Infinite until the record of the members has the latest recovery. */
+  get rebuildsBefore(): number {
+    const isPending = this.#recovery?.lostNodes.some(
+      (node) => (this.record(node)?.state ?? 'leaving') !== 'leaving',
+    );
+    return isPending === true ? Number.POSITIVE_INFINITY : (this.#membership?.recoveredAt ?? 0);
+  }
+
   /**
    * Whether a node has been a member before a recovery whose survivors did not know of it. Its logs can contradict theirs.
    * @param revision of the record that the node has; 0: none

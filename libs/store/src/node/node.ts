@@ -451,6 +451,7 @@ export class Node {
   async listen(): Promise<void> {
     const { life } = this.#context;
     assert(life.state === 'opened', 'a node listens once');
+    await this.#catalog.open();
     await this.#sessions.listen();
     life.enter('serving');
     for (const service of this.services) service.start?.();

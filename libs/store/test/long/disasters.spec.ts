@@ -1,11 +1,12 @@
 import { createBackup, DirectoryStore, restoreBackup } from '@holdfast/backup';
+import { decodeIndexRecord, encodeIndexRequest } from '@holdfast/catalog';
 import type { DirectClient } from '@holdfast/client/direct';
-import { nodeId, Prng, rangeId, utf8 } from '@holdfast/io';
+import { concatBytes, nodeId, Prng, rangeId, utf8 } from '@holdfast/io';
 import { SimDisk, uncompressedCodec } from '@holdfast/sim';
 import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
 import { collect } from '@holdfast/sim/testing/ranges-cluster';
 import { dataKey, DEFAULT_KEYSPACE } from '@holdfast/store';
-import { encodeExportedVersions, OpKind } from '@holdfast/wire';
+import { encodeExportedVersions, encodeRestoredRowsHeader, OpKind, StoredRowsBuilder } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { getAddress, DisasterCluster } from '../../testing/disaster-cluster.ts';
 
@@ -156,8 +157,7 @@ describe('a recovery from the loss of a majority', () => {
       expect(await memberIds(world, client)).toEqual(survivors);
       expect(await values(world, client)).toEqual(KEYS.map((key) => (isLost(key) ? undefined : 1)));
 
-      await world.settle(client.indexes.settle());
-      await world.pass(5_000);
+      expect(await settleIndexes(world, client)).toBe('ready');
       const users = client.keyspace('default');
       for (const key of KEYS) await world.settle(users.set(key, { mail: key }));
       await expect(world.settle(users.set('zebra', { mail: 'ant' }))).rejects.toMatchObject({
@@ -260,14 +260,14 @@ describe('a recovery from the loss of a majority', () => {
     expect((await world.recoverFrom(1)).losses).toEqual(first.losses);
   });
 
-  it('shows a unique index as ready only after its rebuild, and does not fall back to the old one', async () => {
+  /** Recovers from a node that has all rows of a unique index, but not the last range, which has the claims. */
+  async function loseClaims(): Promise<DisasterCluster> {
     const world = await startWithRows(5);
     const before = world.client();
     const { cluster } = before;
     await world.settle(before.indexes.create('default', 'by-mail', ['mail'], { unique: true }));
     await world.pass(2_000);
     await world.settle(before.indexes.settle());
-    // Node 1 has all rows, but not the last range, which has the claims.
     const ranges = cluster.ranges().slice(1);
     for (const { id } of ranges)
       await world.settle(
@@ -280,13 +280,68 @@ describe('a recovery from the loss of a majority', () => {
     world.powerOff(...world.nodes.keys());
     await world.recoverFrom(1);
     await world.startNodes([1]);
+    return world;
+  }
+
+  async function settleIndexes(world: DisasterCluster, client: DirectClient): Promise<string> {
+    for (let i = 0; i < 2; i++) {
+      await world.settle(client.indexes.settle());
+      await world.pass(3_000);
+    }
+    return (await world.settle(client.indexes.describe('default', 'by-mail'))).state;
+  }
+
+  it('accepts no duplicate of a unique value at any moment, and other writes again after the rebuild', async () => {
+    const world = await loseClaims();
+    const client = world.client();
+    const users = client.keyspace('default');
+    const duplicate = { mail: 'same' };
+    const refusal = { code: 'HF_CONFLICT', detail: expect.stringContaining('unique index by-mail') };
+    await expect(world.settle(users.set('yak', duplicate))).rejects.toMatchObject(refusal);
+    await world.pass(3_000);
+    await expect(world.settle(users.atomic().set('yak', duplicate).commit())).rejects.toMatchObject(refusal);
+    await world.settle(users.delete('fox'));
+    await world.settle(client.keyspaces.create('other').then(() => client.keyspace('other').set('a', 1)));
+    const writeDuplicates = async (): Promise<void> => {
+      for (let code = ''; code !== 'HF_NOT_UNIQUE'; await client.indexes.settle()) {
+        code = await users.set('yak', duplicate).then(
+          () => 'accepted',
+          (error) => error.code,
+        );
+        expect(code).not.toBe('accepted');
+      }
+    };
+    await world.settle(writeDuplicates());
+    await world.settle(users.set('yak', { mail: 'other' }));
+  });
+
+  it('does not fall back to the old unique index, and refuses writes until the duplicates are gone', async () => {
+    const world = await loseClaims();
     await world.pass(3_000);
     const client = world.client();
-    const state = async (): Promise<string> =>
-      (await world.settle(client.indexes.describe('default', 'by-mail'))).state;
-    expect(await state()).toBe('building');
-    await world.settle(client.keyspace('default').set('yak', { mail: 'same' }));
-    // The backup has the duplicate, and the record of an index that was complete.
+    const users = client.keyspace('default');
+    expect(await world.settle(client.indexes.describe('default', 'by-mail'))).toMatchObject({
+      state: 'building',
+    });
+    // As if the range of this row had lost the write that took the value from it.
+    const { id } = decodeIndexRecord(
+      (await world.settle(client.execute({ kind: OpKind.get, keyspace: 0, key: utf8('index/1/by-mail') })))
+        .value,
+    )!;
+    const inRange = { keyspace: 'default', key: utf8('yak') };
+    await world.settle(
+      client.execute({ kind: OpKind.index, ...inRange, value: encodeIndexRequest({ do: 'drop', id }) }),
+    );
+    const row = new StoredRowsBuilder();
+    row.add(inRange.key, utf8('\0\x10application/json{"mail":"same"}'), 1);
+    const rows = concatBytes([encodeRestoredRowsHeader(0), row.bytes]);
+    await world.settle(client.execute({ kind: OpKind.restoreRows, ...inRange, value: rows }));
+    expect(await settleIndexes(world, client)).toBe('failed');
+    await expect(world.settle(users.set('owl', { mail: 'same' }))).rejects.toThrow(
+      /HF_CONFLICT.*by-mail.*has failed/,
+    );
+
+    // A backup has the duplicate, and can be restored all the same.
     const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
     const source = {
       client,
@@ -305,11 +360,11 @@ describe('a recovery from the loss of a majority', () => {
     // The ranges of the two rows race for the value.
     expect(warnings).toEqual([expect.stringMatching(/"ant" and "yak"|"yak" and "ant"/)]);
     await target.settle(target.client.keyspace('default').delete('yak'));
-    for (let i = 0; i < 2; i++) {
-      await world.settle(client.indexes.settle());
-      await world.pass(3_000);
-    }
-    expect(await state()).toBe('failed');
+
+    await world.settle(users.delete('yak'));
+    await world.settle(client.indexes.rebuild('default', 'by-mail'));
+    expect(await settleIndexes(world, client)).toBe('ready');
+    await world.settle(users.set('yak', { mail: 'other' }));
   });
 
   it('does not export the changes since a revision from before it, which a backup would take for all', async () => {

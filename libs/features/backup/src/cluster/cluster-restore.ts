@@ -273,6 +273,7 @@ export class ClusterRestore {
         ...record,
         state: record.state === 'failed' ? 'failed' : 'defining',
         isBuilt: undefined,
+        isRecovering: undefined,
         replaces: undefined,
       });
       await put({ key: indexRecordKey(record), value });

@@ -1,4 +1,5 @@
 import {
+  awaitsRecovery,
   decodeIndexRecord,
   encodeIndexRecord,
   encodeIndexRequest,
@@ -157,7 +158,10 @@ export class IndexAdmin implements DirectIndexes {
     };
     if (!isNew) {
       if (!isWanted(existing.record)) throw new HoldfastError('HF_INDEX_EXISTS');
-      if (existing.record.state === 'defining') await this.#define(existing, options);
+      const isInterrupted = existing.record.state === 'defining';
+      // After a recovery, `settle` begins it again.
+      if (isInterrupted && !mayLackClaims(existing, await readRecoveredAt(this.#transport, options)))
+        await this.#define(existing, options);
       return { info: await describe(options), isNew: false, describe };
     }
     if (existing !== undefined) await this.#drop(existing, options);
@@ -387,8 +391,9 @@ export class IndexAdmin implements DirectIndexes {
     // As for the ids of other keyspaces.
     const claims = hasClaims ? (await this.#records.count(KEYSPACE_COUNTER_KEY, options)) + 1 : undefined;
     const { replaces: kept, givenUp } = succession(before?.record);
-    const isSuspect =
-      before !== undefined && mayLackClaims(before, await readRecoveredAt(this.#transport, options));
+    const recoveredAt = before === undefined ? 0 : await readRecoveredAt(this.#transport, options);
+    const isSuspect = before !== undefined && mayLackClaims(before, recoveredAt);
+    const isRecovering = before !== undefined && awaitsRecovery(before.record, before.revision, recoveredAt);
     const replaces = kept && isSuspect ? { ...kept, mayLackClaims: true as const } : kept;
     const record: IndexRecord = {
       id,
@@ -401,6 +406,7 @@ export class IndexAdmin implements DirectIndexes {
       claims,
       isGlobal,
       checksTypes,
+      isRecovering: isRecovering || undefined,
       replaces,
     };
     const revision = before?.revision ?? (0 as Revision);

@@ -26,7 +26,8 @@ export function isUnfinished({ state, claims, isBuilt, replaces }: IndexRecord):
 
 /** In a recovery, the claims of a unique index can have lost other writes than its rows. */
 export function mayLackClaims({ record, revision }: Stored, recoveredAt: number): boolean {
-  return record.claims !== undefined && record.state === 'active' && revision < recoveredAt;
+  const isInForce = record.state === 'active' || record.state === 'defining';
+  return record.claims !== undefined && isInForce && revision < recoveredAt;
 }
 
 type Replaced = IndexRecord['replaces'];

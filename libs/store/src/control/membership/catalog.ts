@@ -42,6 +42,7 @@ import type { Ranges } from '../../range/ranges.ts';
 import { hasNext } from '../../base/cursor.ts';
 import type { Retention } from './retention.ts';
 import type { Session } from '../../base/peers/session.ts';
+import { RecoveredIndexes } from '../unique/recovered-indexes.ts';
 import { KeyspaceTable, type StoredKeyspace } from './keyspace-table.ts';
 
 const JSON_TYPE = utf8('application/json');
@@ -81,6 +82,7 @@ export class Catalog implements Service {
   /** Reads follow each other, because each continues from the previous one. */
   #reading: Promise<unknown> = Promise.resolve();
   readonly #clusterMap: ClusterMap;
+  readonly #recovered: RecoveredIndexes;
   #leaderZones: ReadonlyMap<KeyspaceId, string> = new Map();
   /** Applied index of `meta` that `#leaderZones` was read at. */
   #zonesAt = -1;
@@ -99,6 +101,7 @@ export class Catalog implements Service {
     this.#context = context;
     this.#ranges = ranges;
     this.#retention = retention;
+    this.#recovered = new RecoveredIndexes(context.tree, memberList);
     this.#clusterMap = new ClusterMap(context.clock, { ranges, memberList, records, isDead });
   }
 
@@ -162,9 +165,19 @@ export class Catalog implements Service {
     return this.#keyspaces.findFull(id);
   }
 
-  /** Some keyspace has limits of its own for keys or values, or is full. */
+  /** Some keyspace has limits of its own for keys or values, is full, or waits for a unique index. */
   get hasLimits(): boolean {
-    return this.#keyspaces.hasLimits;
+    return this.#keyspaces.hasLimits || this.#recovered.refusals.size > 0;
+  }
+
+  /** Why a keyspace accepts no values after a recovery; undefined: it does. */
+  findRecovering(id: number): string | undefined {
+    return this.#recovered.refusals.get(id);
+  }
+
+  /** Must resolve before the node accepts writes. */
+  open(): Promise<void> {
+    return this.#recovered.read();
   }
 
   /** The limits of a keyspace according to this node; undefined: it has none. */
@@ -203,6 +216,7 @@ export class Catalog implements Service {
 
   /** Checks whether keyspaces have changed. */
   tick(): void {
+    if (this.#recovered.isOutdated) this.#keyspacesAt = -1;
     if (this.#metaApplied !== this.#keyspacesAt) void this.refresh();
     if (--this.#zonesDueTicks > 0 || this.#zonesAt === this.#keyspacesAt) return;
     this.#zonesDueTicks = Infinity;
@@ -325,6 +339,7 @@ export class Catalog implements Service {
         changed.set(name, record?.state === 'active' ? await this.#addNameFreed(record) : undefined);
       this.#keyspaces.update(changed, revision);
     }
+    await this.#recovered.read();
     // Locks first: a transaction that is resolved in between is then seen twice, instead of not at all.
     const lockedMs = this.#findLockedHolds();
     const holds = await this.#readHolds();

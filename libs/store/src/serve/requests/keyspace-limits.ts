@@ -38,12 +38,16 @@ interface Written {
 export function findExcess(
   reader: DataRequestReader,
   op: number,
-  keyspaces: Pick<Catalog, 'getLimits' | 'findFull'>,
+  keyspaces: Pick<Catalog, 'getLimits' | 'findFull' | 'findRecovering'>,
 ): Excess | undefined {
   const kind = reader.kind(op);
   if (kind !== OpKind.transaction) {
     const step = { kind, keyspace: reader.keyspaceId(op), key: reader.key(op), value: reader.value(op) };
-    return excessOfStep(step, keyspaces.getLimits) ?? findQuotaExcess(step, keyspaces);
+    return (
+      excessOfStep(step, keyspaces.getLimits) ??
+      findQuotaExcess(step, keyspaces) ??
+      findRecovering([step], keyspaces)
+    );
   }
   const steps = allSteps(toTransaction(reader, op) ?? { success: [], failure: [] });
   let storing: ReadonlySet<TransactionStep> | undefined;
@@ -54,6 +58,17 @@ export function findExcess(
     if (ofQuota === undefined || !(storing ??= new Set(withoutDeleteStatements(steps))).has(step)) continue;
     // The caller of a queue has not listed its steps.
     return step.needsQuota === true ? ofQuota : atStep(ofQuota, steps.indexOf(step), steps.length);
+  }
+  return findRecovering(steps, keyspaces) && findRecovering(withoutDeleteStatements(steps), keyspaces);
+}
+
+function findRecovering(
+  steps: readonly Pick<Written, 'kind' | 'keyspace'>[],
+  keyspaces: Pick<Catalog, 'findRecovering'>,
+): Excess | undefined {
+  for (const { kind, keyspace } of steps) {
+    const detail = mayCreateKey(kind) ? keyspaces.findRecovering(keyspace) : undefined;
+    if (detail !== undefined) return { code: 'HF_CONFLICT', detail };
   }
   return undefined;
 }

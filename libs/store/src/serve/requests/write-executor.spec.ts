@@ -32,6 +32,7 @@ const [key, value, contentType] = [utf8('k'), utf8('1'), utf8('')];
 const NO_LIMITS = {
   hasLimits: false,
   findFull: () => undefined,
+  findRecovering: () => undefined,
   getLimits: () => undefined,
   current: () => Promise.resolve(true),
   keyspaceName: () => undefined,

@@ -62,6 +62,7 @@ type Keyspaces = Pick<
   | 'hasIndex'
   | 'isFenced'
   | 'findFull'
+  | 'findRecovering'
   | 'current'
   | 'keyspaceName'
 >;

@@ -20,14 +20,18 @@ export function listStoppedFeeds(
   orphans: readonly OrphanedProducer[],
 ): readonly Attention[] {
   const byId = new Map(orphans.map((one) => [`${one.companion}/${one.kind}/${one.name}`, one]));
-  return feeds.flatMap(({ companion, kind, keyspace, name, failure }): readonly Attention[] => {
+  return feeds.flatMap(({ companion, kind, keyspace, name, failure, pauseReason }): readonly Attention[] => {
     const orphan = byId.get(`${companion}/${kind}/${name}`);
     if (kind !== 'feed' || (failure === undefined && orphan === undefined)) return [];
     const subject = `The feed ${JSON.stringify(name)} of ${keyspace}`;
+    const cause =
+      failure === 'restored' && pauseReason !== undefined
+        ? `${failure}: it was paused, and the changes that it had not sent are missing`
+        : failure;
     const problem =
       failure === undefined
         ? `${subject} is paused, because ${orphan?.reason}. Restart it`
-        : `${subject} has failed (${failure}). Clear any copy that its consumers maintain, and restart it`;
+        : `${subject} has failed (${cause}). Clear any copy that its consumers maintain, and restart it`;
     const command = formatCommand('holdfast feed restart', [name], { keyspace });
     if (orphan === undefined) return [{ kind, problem: `${problem}.`, command }];
     return [

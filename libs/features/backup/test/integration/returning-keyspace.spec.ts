@@ -261,3 +261,52 @@ it('a keyspace that is rolled back does not get the queues and schedules that we
     expect(await world.drain('default', 'mail')).toEqual([]);
   });
 });
+
+it.each([
+  ['keyspace', false],
+  ['cluster', false],
+  ['keyspace', true],
+  ['cluster', true],
+])(
+  'a paused feed returns with its %s, and skips no change (rows have changed: %s)',
+  async (what, isBehind) => {
+    const source = new World();
+    const { id: backup } = await source.run(async () => {
+      const { client } = source;
+      const owner = { id: 'aa', tenant: 'acme' };
+      const putKey = (key) =>
+        client.execute({
+          kind: OpKind.put,
+          keyspace: 0,
+          key: utf8('api-key/aa'),
+          value: utf8(JSON.stringify(key)),
+        });
+      await client.keyspaces.create('shop');
+      const shop = client.keyspace('shop');
+      await putKey(owner);
+      await client.coordination.putFeed({ keyspace: 'shop', name: 'search', queue: 'changes' }, { owner });
+      await shop.set('a', 1);
+      await source.drain('shop', 'changes');
+      await putKey({ ...owner, revokedAtMs: 1 });
+      await client.ownedProducers.stop('aa');
+      if (isBehind) await shop.atomic().delete('a').set('b', 2).commit();
+      return createBackup(source.backups);
+    });
+    const world = what === 'cluster' ? new World(2, source.objects) : source;
+    await world.run(async () => {
+      if (what === 'keyspace') await world.client.keyspaces.delete('shop');
+      await restoreBackup(world.backups, {
+        backup,
+        part: what === 'keyspace' ? { keyspace: 'shop' } : undefined,
+      });
+      const shop = world.client.keyspace('shop');
+      expect(await world.drain('shop', 'changes')).toEqual([]);
+      // The restart of a paused feed promises that there is no gap.
+      expect(await shop.feeds.get('search')).toMatchObject({ state: isBehind ? 'failed' : 'paused' });
+      await shop.set('c', 3);
+      await shop.feeds.restart('search');
+      const keys = (await world.drain('shop', 'changes')).map(({ body }) => body.key);
+      expect(keys.toSorted()).toEqual(isBehind ? [] : ['c']);
+    });
+  },
+);

@@ -33,7 +33,10 @@ const REQUESTS = {
   ],
 };
 
-it('writes to other prefixes wait while the restore of one prefix replaces their keyspace', async () => {
+it.each([
+  ['a prefix', ['--prefix', 'lost/', '--rollback']],
+  ['their keyspace', ['--overwrite']],
+])('no write to other keys fails during the restore of %s', async (_, mode) => {
   await using cluster = await LaunchedCluster.start({ isSingle: true });
   await using db = await cluster.connect('http://');
   const holdfast = async (...args) => {
@@ -78,14 +81,16 @@ it('writes to other prefixes wait while the restore of one prefix replaces their
       return { key, failures: failures.slice(0, 1), lost: n - (await shop.get(key)).value.n };
     }),
   );
-  for (let i = 0; i < 2; i++)
-    await holdfast('backup', 'restore', backups, '--keyspace', 'shop', '--prefix', 'lost/', '--rollback');
+  for (let i = 0; i < 2; i++) {
+    await shop.delete('lost/a');
+    await holdfast('backup', 'restore', backups, '--keyspace', 'shop', ...mode);
+  }
   isRestored = true;
   const results = await Promise.all(writers);
   expect(results).toEqual(results.map(({ key }) => ({ key, failures: [], lost: 0 })));
 });
 
-it('a statement job outlasts the restore of other keys, and fails at that of its own', async () => {
+it('a statement job outlasts the restore of other keys, and fails at that of its keyspace', async () => {
   await using cluster = await LaunchedCluster.start({ isSingle: true });
   await using db = await cluster.connect('http://');
   const variables = { HOLDFAST_URL: cluster.gatewayUrl, HOLDFAST_TOKEN: cluster.rootKey };
@@ -133,8 +138,7 @@ it('a statement job outlasts the restore of other keys, and fails at that of its
   expect(await asOwner('show', untouched)).toMatchObject({ state: 'done' });
 
   const touched = await start(2);
-  await restore('kept/1');
-  await restore('lost/');
+  await backup('restore', backups, '--keyspace', 'shop', '--rollback');
   expect(await awaitEnd(touched)).toMatchObject({
     state: 'failed',
     error: { code: 'HF_KEYSPACE_NOT_FOUND' },

@@ -19,7 +19,7 @@ import {
 } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
 import { listNames, type NamesRequest } from '@holdfast/coordination';
-import { compareBytes, EMPTY_BYTES, type KeyInterval, type KeyspaceId, keyspaceId, utf8 } from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, keyspaceId, utf8 } from '@holdfast/io';
 import { Checkpoint } from '@holdfast/migrate';
 import { HoldfastError, keyspaceNotFound, OpKind } from '@holdfast/wire';
 import type { LockFigures, NamedPage, QueueFigures, QueueRates } from '../dashboard/messages.ts';
@@ -48,11 +48,8 @@ export class CallerHandle {
   readonly caller: Caller;
   readonly #client: DirectClient;
   readonly #work: CallerWork;
-  readonly #pinnedIds: Map<string, KeyspaceId>;
 
-  /** @param pinnedIds those to which the caller is pinned */
-  constructor(client: DirectClient, work: CallerWork, pinnedIds: Map<string, KeyspaceId>) {
-    this.#pinnedIds = pinnedIds;
+  constructor(client: DirectClient, work: CallerWork) {
     this.caller = work.caller;
     this.#client = client;
     this.#work = work;
@@ -85,21 +82,6 @@ export class CallerHandle {
   async continueValidation(name: string, signal: AbortSignal): Promise<boolean> {
     this.caller.permitKeyspace('admin', { name });
     return this.#client.schemas.settle({ signal });
-  }
-
-  /**
-   * Moves a job to the keyspaces by which restores have replaced its own, as far as they have left the rows with these keys alone.
-   *
-   * @returns whether it has moved
-   */
-  async followRestores(keys: readonly KeyInterval[]): Promise<boolean> {
-    let hasMoved = false;
-    for (const [name, id] of this.#pinnedIds) {
-      const successor = (await this.#client.keyspaceAdmin.findSuccessor({ name, id }, keys)) ?? id;
-      this.#pinnedIds.set(name, keyspaceId(successor));
-      hasMoved ||= successor !== id;
-    }
-    return hasMoved;
   }
 
   /** Charges stored rows that the nodes have read for the caller. */

@@ -9,7 +9,7 @@ import {
   type Limits,
 } from '@holdfast/access';
 import type { DirectClient } from '@holdfast/client/direct';
-import { type Clock, type KeyspaceId, keyspaceId } from '@holdfast/io';
+import { type Clock, keyspaceId } from '@holdfast/io';
 import { keyspaceNotFound } from '@holdfast/wire';
 import type { FastifyRequest } from 'fastify';
 import { CallerHandle } from './caller-handle.ts';
@@ -59,30 +59,25 @@ export class CallerHandles {
     // A job can copy a keyspace in less time than a new audit setting takes to reach this process.
     await this.#parts.auditor?.readSettings();
     const ids = new Map(Object.entries(keyspaceIds).map(([name, id]) => [name, keyspaceId(id)]));
-    return this.#open(owner.pinned(ids), { job }, this.#jobAccounts, ids);
+    return this.#open(owner.pinned(ids), { job }, this.#jobAccounts);
   }
 
   #open(
     given: Caller,
     work: AuditedWork,
     accounts: Pick<Accounts, 'getUsage' | 'getBudget' | 'monotonicMs'>,
-    pinnedIds = new Map<string, KeyspaceId>(),
   ): CallerHandle {
     const { client, clock, auditor } = this.#parts;
     const caller = auditor?.observe(given, () => work) ?? given;
     caller.countIn(accounts);
-    return new CallerHandle(
-      client,
-      {
-        caller,
-        spendOperations(count) {
-          // A job can outlast the day of its counters.
-          caller.countIn(accounts);
-          caller.budget?.spendOperations(clock.monotonicMs(), count);
-        },
-        noteRefusal: (error) => void auditor?.refused(work, caller, error),
+    return new CallerHandle(client, {
+      caller,
+      spendOperations(count) {
+        // A job can outlast the day of its counters.
+        caller.countIn(accounts);
+        caller.budget?.spendOperations(clock.monotonicMs(), count);
       },
-      pinnedIds,
-    );
+      noteRefusal: (error) => void auditor?.refused(work, caller, error),
+    });
   }
 }

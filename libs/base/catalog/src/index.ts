@@ -44,7 +44,6 @@ export {
   KEYSPACES_MAX,
   RETENTION_MS_MAX,
   type StagingState,
-  type Predecessor,
   type TableRecord,
   SYSTEM_KEYSPACE_ID,
 } from './keyspace-record.ts';

@@ -43,18 +43,10 @@ export interface KeyspaceRecord {
   readonly origin?: number | undefined;
   /** After a restore has replaced the keyspace: the revision of that decision. It cannot be read at earlier ones. */
   readonly replacedAt?: number | undefined;
-  /** The latest keyspaces that restores have replaced by this one, the oldest first. */
-  readonly predecessors?: readonly Predecessor[] | undefined;
   /** The revision of the latest restore of this keyspace alone, or of some of its rows. Migrations compare it (ADR 0159). */
   readonly restoredAt?: number | undefined;
   /** Absent if 0.1.0 has written this record. That release applies migrations without a {@link governanceKey}. */
   readonly tracksMigrations?: true | undefined;
-}
-
-/** A keyspace that a restore has replaced. Its successor began with the same rows, except for those whose keys have the prefix. */
-export interface Predecessor {
-  readonly id: number;
-  readonly prefix: string;
 }
 
 export interface TableRecord {
@@ -188,7 +180,7 @@ export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefi
   if (typeof id !== 'number' || typeof name !== 'string' || replication === undefined) return undefined;
   const limits = { defaultTtlMs, keyBytesMax, valueBytesMax, retentionMs };
   const { staging, fenced, isRestoring, successor, origin, replacedAt, leaderZone, table } = json;
-  const { quotaBytes, isFull, owner, restoredAt, predecessors, tracksMigrations } = json;
+  const { quotaBytes, isFull, owner, restoredAt, tracksMigrations } = json;
   return {
     id,
     name,
@@ -206,7 +198,6 @@ export function decodeKeyspaceRecord(bytes: Uint8Array): KeyspaceRecord | undefi
     ...(successor !== undefined && { successor }),
     ...(origin !== undefined && { origin }),
     ...(replacedAt !== undefined && { replacedAt }),
-    ...(predecessors !== undefined && { predecessors }),
     ...(restoredAt !== undefined && { restoredAt }),
     ...(tracksMigrations === true && { tracksMigrations }),
   };

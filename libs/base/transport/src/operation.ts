@@ -333,6 +333,8 @@ export interface RequestedStep {
   readonly patchFlags?: number | undefined;
   /** See `TransactionStep.needsQuota`. @internal */
   readonly needsQuota?: boolean | undefined;
+  /** Put, in place of `ttlMs`: the stored expiry of a row of a backup. See `TransactionStep.isRestored`. Not over HTTP. @internal */
+  readonly restoredExpiry?: number | undefined;
   /**
    * The id of a lease: a positive safe integer. Put and increment: the key gets this lease in place of an expiry, so `ttlMs` and
    * the flag that keeps the expiry are refused. Delete: the key is deleted only if it has this lease, and only then is its result `found`; not over HTTP.

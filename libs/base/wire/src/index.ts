@@ -198,6 +198,7 @@ export {
   encodeTransactionAnswer,
   readTransaction,
   readTransactionAnswer,
+  RESTORED_STEP_VERSION,
   STEP_RESULT_HEAD_BYTES,
   type StepResult,
   allSteps,

@@ -47,6 +47,7 @@ import { FINGERPRINT_BYTES } from './fingerprint.ts';
  *
  * A patch has its flags in the field `condition`, and the limit of its result in the field `revision`. With bit 0x20 of
  * `kind`, the field `ttl ms` has the id of a lease. A check has its `retryOf` there, or 0.
+ * With bit 0x02 of `flags`, a put has its time of expiry there.
  */
 export interface Transaction {
   readonly checks: readonly CheckStep[];
@@ -152,6 +153,11 @@ export interface TransactionStep {
   readonly ttlByDefault?: boolean | undefined;
   /** It adds data of a caller to a companion, and so is refused while the keyspace of that companion exceeds its quota. */
   readonly needsQuota?: boolean | undefined;
+  /**
+   * Put of a row of a backup: `ttlMs` is its time of expiry, and the limits of the keyspace and its rule for media types do not apply.
+   * Needs {@link RESTORED_STEP_VERSION}.
+   */
+  readonly isRestored?: boolean | undefined;
   /** Patch: its `PatchFlag`s. */
   readonly patchFlags?: number | undefined;
   /** Patch: the limit of its keyspace for values, as the sender knows it; 0 = none. */
@@ -202,6 +208,11 @@ const WITH_LEASE = 0x20;
 const TTL_BY_DEFAULT = 0x80;
 /** Flag of a step: {@link TransactionStep.needsQuota}. */
 const NEEDS_QUOTA = 1;
+/** Flag of a step: {@link TransactionStep.isRestored}. */
+const IS_RESTORED = 2;
+
+/** The first format in which all nodes know {@link TransactionStep.isRestored}. */
+export const RESTORED_STEP_VERSION = 7;
 
 /** Size of the response before the results of its steps, in bytes. */
 export const TRANSACTION_ANSWER_HEAD_BYTES: number = ANSWER.bytes;
@@ -249,6 +260,7 @@ function writeStep(bytes: Uint8Array, at: number, step: TransactionStep): number
   const flag = lease === undefined ? (step.ttlByDefault === true ? TTL_BY_DEFAULT : 0) : WITH_LEASE;
   bytes[at + STEP.kind] = step.kind | flag;
   if (step.needsQuota === true) bytes[at + STEP.flags] = NEEDS_QUOTA;
+  if (step.isRestored === true) bytes[at + STEP.flags] |= IS_RESTORED;
   if (step.kind === StepKind.patch) {
     bytes[at + STEP.condition] = step.patchFlags ?? 0;
     storeU53(bytes, at + STEP.revision, step.valueBytesMax ?? 0);
@@ -359,6 +371,7 @@ function readStep(bytes: Uint8Array, at: number): AnyStep {
     isRequired: kind === KIND_REQUIRED_CHECK || undefined,
     retryOf: kind === KIND_CHECK && ttlMs !== 0 ? ttlMs : undefined,
     needsQuota: (bytes[at + STEP.flags] & NEEDS_QUOTA) !== 0 || undefined,
+    isRestored: (kind === OpKind.put && (bytes[at + STEP.flags] & IS_RESTORED) !== 0) || undefined,
     patchFlags: undefined as number | undefined,
     valueBytesMax: undefined as number | undefined,
   };

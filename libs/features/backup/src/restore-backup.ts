@@ -2,6 +2,7 @@ import { isKeyspaceName, type KeyspaceRecord } from '@holdfast/catalog';
 import type { KeyspaceInfo } from '@holdfast/client';
 import { EMPTY_BYTES, fromHex, type KeyspaceId, toHex, utf8 } from '@holdfast/io';
 import {
+  hasCode,
   HoldfastError,
   isInternalKeyspace,
   isStagingKeyspace,
@@ -29,7 +30,8 @@ import {
   selectedBlocks,
   selectedRows,
 } from './restore/backed-up-rows.ts';
-import { KeyspaceReplacement, type RestoreMode } from './restore/keyspace-replacement.ts';
+import { KeyspaceReplacement } from './restore/keyspace-replacement.ts';
+import { PrefixRestore } from './restore/prefix-restore.ts';
 import {
   checkContinuation,
   checkMode,
@@ -37,6 +39,7 @@ import {
   type RestoreBackupOptions,
   type RestoreCheckpoint,
   type RestoredPart,
+  type RestoreMode,
 } from './restore/restore-request.ts';
 import { RestoredCompanion } from './restore/restored-companion.ts';
 import { backedUpIndexes, buildIndexes, currentIndexes, hasClaims } from './restore/restored-indexes.ts';
@@ -69,8 +72,8 @@ export interface RestoredBackup {
  * Writes the rows of a backup into a cluster.
  *
  * A complete restore needs a new cluster and keeps the revisions; the cluster rejects other writes until the end. A
- * part is restored into a cluster in use, with new revisions; what replaces rows of a strong keyspace takes effect
- * atomically. When this resolves, all indexes are complete.
+ * part is restored into a cluster in use, with new revisions; a whole strong keyspace is replaced atomically, and a
+ * prefix is changed in place. When this resolves, all indexes are complete.
  *
  * @throws HoldfastError `HF_NOT_UNIQUE` when a restored row and one that stays have the same value of a unique index;
  * `HF_CONFLICT` when there are rows already; `HF_NOT_FOUND` when no backup covers the requested
@@ -118,6 +121,8 @@ class RestoreRun {
   readonly #from: RestoreCheckpoint | undefined;
   readonly #id: string;
   #targetId: number | undefined;
+  /** The caller has a checkpoint. */
+  #isResumable: boolean;
   attention: readonly Attention[] = [];
   /** Including the rows that an interrupted attempt has written, if they are kept. */
   rows: number;
@@ -135,6 +140,7 @@ class RestoreRun {
     this.#chain = chain;
     this.#revision = revision;
     this.#from = from;
+    this.#isResumable = from !== undefined;
     this.#id = from?.id ?? uniqueName(world);
     this.rows = from?.rows ?? 0;
     this.bytes = from?.bytes ?? 0;
@@ -270,6 +276,16 @@ class RestoreRun {
       throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
     }
     const id = target.id as KeyspaceId;
+    const addInPlace = (): Promise<number> =>
+      this.#tracked(selection, target, (touched) => this.#inPlace(selection, target, touched));
+    if (prefix !== '' && target.replication === 'raft') {
+      const refusesRows = async (): Promise<boolean> =>
+        (await currentSchema(world, id, signal)) !== undefined ||
+        (await currentIndexes(world, id, signal)).some(hasClaims);
+      return mode !== 'add' || (await refusesRows())
+        ? this.#tracked(selection, target, (touched) => this.#prefix(selection, mode, target, touched))
+        : addInPlace();
+    }
     if (mode === 'rollback') return this.#staged(selection, to, target, mode, system);
     if (target.replication !== 'raft') return this.#inPlace(selection, target);
     if (mode === 'overwrite') {
@@ -281,8 +297,7 @@ class RestoreRun {
     // With a schema, a row could be refused after others have been written.
     if (!isResumed && (await currentSchema(world, id, signal)) !== undefined)
       return this.#staged(selection, to, target, mode, system);
-    if (!(await currentIndexes(world, id, signal)).some(hasClaims))
-      return this.#addInPlace(selection, target);
+    if (!(await currentIndexes(world, id, signal)).some(hasClaims)) return addInPlace();
     if (!isResumed) return this.#staged(selection, to, target, mode, system);
     const detail = `${to} may have a part of the rows, and has got a unique or global index since the interrupted attempt: delete the index and resume, or begin a new restore that overwrites the rows`;
     throw new HoldfastError('HF_CONFLICT', { detail, outcome: 'unknown', retryable: false });
@@ -323,18 +338,55 @@ class RestoreRun {
     return earlier.revision;
   }
 
-  /** Adds the rows whose keys no client has written or deleted since the restore began. */
-  async #addInPlace(selection: BackedUpRows, target: KeyspaceInfo): Promise<number> {
+  /** Runs a restore in place, whose later attempts leave out the keys that were written or deleted since the first one began. */
+  async #tracked(
+    selection: BackedUpRows,
+    target: KeyspaceInfo,
+    restore: (touched: TouchedKeys) => Promise<number>,
+  ): Promise<number> {
     const place = { restore: this.#id, keyspace: target.id, prefix: selection.prefix };
-    const touched = await TouchedKeys.open(this.#world, place, this.#from?.since, this.#options.signal);
+    const since = this.#from?.since;
+    const touched = await TouchedKeys.open(this.#world, place, since, this.#options.signal);
     let isComplete = false;
     try {
-      const revision = await this.#inPlace(selection, target, touched);
+      const revision = await restore(touched);
       isComplete = true;
       return revision;
+    } catch (cause) {
+      if (since === undefined || !hasCode(cause, 'HF_COMPACTED')) throw cause;
+      const detail =
+        'the cluster no longer knows which rows were deleted since the interrupted attempt: begin a new restore that overwrites the rows or rolls them back';
+      throw new HoldfastError('HF_CONFLICT', { detail, outcome: 'unknown', retryable: false, cause });
     } finally {
-      await touched.close(isComplete || this.#options.onCheckpoint === undefined);
+      await touched.close(isComplete || !this.#isResumable);
     }
+  }
+
+  async #prefix(
+    selection: BackedUpRows,
+    mode: RestoreMode,
+    target: KeyspaceInfo,
+    touched: TouchedKeys,
+  ): Promise<number> {
+    const restore = new PrefixRestore(this.#world, selection, mode, { target, touched }, this.#options);
+    const earlier = this.#from?.since === undefined ? undefined : this.#from;
+    const save = (stage: Pick<RestoreCheckpoint, 'displacedAt' | 'isWritten'>): Promise<void> =>
+      this.#checkpoint(selection.keyspace.id, EMPTY_BYTES, {
+        into: target.id,
+        since: touched.since,
+        ...stage,
+      });
+    [this.rows, this.bytes] = [0, 0];
+    // This also notices a damaged backup before the first write.
+    for await (const block of selectedBlocks(this.#world, selection, undefined, this.#options.signal))
+      this.#count(block);
+    await restore.check(earlier !== undefined);
+    if (earlier === undefined) await save({});
+    await this.#record(target, 0);
+    const revision = await restore.write(earlier, save);
+    await this.#recordWritten(target, revision);
+    await save({ isWritten: true });
+    return revision || touched.latest();
   }
 
   /**
@@ -401,7 +453,7 @@ class RestoreRun {
   }
 
   async #recordWritten(target: KeyspaceInfo, written: number): Promise<void> {
-    if (this.rows === 0) return;
+    if (this.rows === 0 && written === 0) return;
     await this.#record(target, written).catch((cause: unknown) => {
       if (!(cause instanceof HoldfastError)) throw cause;
       const detail = `${target.name} has the rows, but the restore is not recorded: resume it`;
@@ -422,7 +474,7 @@ class RestoreRun {
     const keyspaces = world.client.keyspaceAdmin;
     const { signal, onCheckpoint } = this.#options;
     const source = selection.keyspace;
-    const kept = mode === 'rollback' && selection.prefix.length === 0 ? undefined : target;
+    const kept = mode === 'rollback' ? undefined : target;
     const { table: restored } = kept ?? source;
     const isProtected = target?.table?.isProtected === true;
     if (isProtected && restored === undefined) {
@@ -572,7 +624,7 @@ class RestoreRun {
   async #checkpoint(
     keyspace: number,
     key: Uint8Array,
-    stage: Pick<RestoreCheckpoint, 'into' | 'isWritten' | 'since'> = {},
+    stage: Pick<RestoreCheckpoint, 'into' | 'isWritten' | 'since' | 'displacedAt'> = {},
   ): Promise<void> {
     this.#progress();
     const { part, overwrite, rollback, apiKeys, backup, fromCluster, atMs, agoMs } = this.#options;
@@ -589,6 +641,7 @@ class RestoreRun {
       ...(this.#targetId !== undefined && { target: this.#targetId }),
       asked: { part, overwrite, rollback, apiKeys, backup, fromCluster, atMs, agoMs },
     };
+    this.#isResumable = this.#options.onCheckpoint !== undefined;
     await this.#options.onCheckpoint?.(JSON.parse(JSON.stringify(checkpoint)) as Json);
   }
 

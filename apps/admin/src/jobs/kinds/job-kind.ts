@@ -44,7 +44,7 @@ export interface JobKind<P = unknown> {
    * @throws HoldfastError
    */
   complete?(parameters: P, findKeyspaceId: (name: string) => Promise<number>): Promise<P>;
-  /** The ids that {@link complete} has found, by name. The job reaches later keyspaces with these names only after `CallerHandle.followRestores`. */
+  /** The ids that {@link complete} has found, by name. The job never reaches later keyspaces with these names. */
   keyspaceIds?(parameters: P): Readonly<Record<string, number>> | undefined;
   /** The name of the object that the job works on. Only one job at a time works on a target. */
   target(parameters: P): string;

@@ -1,13 +1,6 @@
 import { base64Url, type Clock, fromBase64, type Random, sleep } from '@holdfast/io';
-import {
-  BATCH_KEYS_MAX,
-  type BatchProgress,
-  type BatchRun,
-  checkChange,
-  listUsedKeys,
-  runInBatches,
-} from '@holdfast/migrate';
-import { badRequest, hasCode, HoldfastError, KEY_BYTES_MAX } from '@holdfast/wire';
+import { BATCH_KEYS_MAX, type BatchProgress, checkChange, runInBatches } from '@holdfast/migrate';
+import { badRequest, HoldfastError, KEY_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
 import type { JobKind } from './job-kind.ts';
 
@@ -79,7 +72,7 @@ export function statementKind(clock: Clock, random: Random): JobKind<z.output<ty
         if ((await checkpoint.read()) === undefined) await checkpoint.write(first);
         await context.save({ isBegun: true });
       }
-      const run: BatchRun<Partial<BatchProgress>> = {
+      const { changed } = await runInBatches({
         client,
         sleep: (delayMs) => sleep(clock, delayMs),
         random,
@@ -99,16 +92,8 @@ export function statementKind(clock: Clock, random: Random): JobKind<z.output<ty
           const done = Math.max(scanned, rows);
           context.progress({ done, total: next === null ? done : Math.max(done, total), unit: 'rows' });
         },
-      };
-      for (;;) {
-        try {
-          return { changed: (await runInBatches(run)).changed };
-        } catch (error) {
-          // A batch that the checkpoint counts is in the successor too, because a restore copies all acknowledged writes.
-          const isReplaced = hasCode(error, 'HF_KEYSPACE_NOT_FOUND');
-          if (!isReplaced || !(await client.followRestores(listUsedKeys(run.text)))) throw error;
-        }
-      }
+      });
+      return { changed };
     },
   };
 }

@@ -120,7 +120,9 @@ function toQuestion(backup: Backup, values: FormValues): Omit<Question, 'lines'>
       : `the rows of ${keyspace} whose keys begin with “${prefix}”`;
   const time = dateTime(values.time('at') ?? backup.created_at);
   const effects =
-    'All rows of the keyspace get new revisions, its watches end, and writes can be rejected during the switch.';
+    prefix === undefined
+      ? 'All rows of the keyspace get new revisions, its watches end, and writes can be rejected during the switch.'
+      : 'The rows change in place, and other keys are not affected.';
   switch (readMode(values)) {
     case 'copy': {
       const to = values.text('to');

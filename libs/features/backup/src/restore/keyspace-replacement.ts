@@ -1,5 +1,5 @@
 import type { KeyspaceInfo } from '@holdfast/client';
-import { decodeUtf8, EMPTY_BYTES, equalBytes, type KeyspaceId, PeriodicTask } from '@holdfast/io';
+import { EMPTY_BYTES, equalBytes, type KeyspaceId, PeriodicTask } from '@holdfast/io';
 import { encodeRestoredRowsHeader, HoldfastError, OpKind, StoredRowsReader } from '@holdfast/wire';
 import { exported } from '../cluster/exported.ts';
 import { RetentionHold } from '../cluster/retention-hold.ts';
@@ -8,7 +8,8 @@ import { RestoredRows, uniqueName } from '../cluster/restored-rows.ts';
 import { InFlightWrites } from '../cluster/in-flight-writes.ts';
 import { VersionStream } from '../format/row-stream.ts';
 import type { BackupWorld, TaskOptions } from '../task.ts';
-import { type BackedUpRows, selectedRows, startsWith } from './backed-up-rows.ts';
+import { type BackedUpRows, selectedRows } from './backed-up-rows.ts';
+import type { RestoreMode } from './restore-request.ts';
 import { buildIndexes, currentIndexes, hasClaims } from './restored-indexes.ts';
 import { checkRestoredRows, currentSchema, restoreSchema } from './restored-schemas.ts';
 import { copySettings } from './staging.ts';
@@ -19,13 +20,7 @@ const RENEW_MS = 5000;
 const PASSES_MAX = 10;
 
 /**
- * What a restore does with rows that the keyspace has under the prefix. `add`: there must be none. `overwrite`: those with keys of
- * the backup are replaced. `rollback`: all are replaced or removed.
- */
-export type RestoreMode = 'add' | 'overwrite' | 'rollback';
-
-/**
- * Replaces a strong keyspace by a staging keyspace that has the rows of the backup, and keeps its other rows, its settings, its
+ * Replaces a strong keyspace by a staging keyspace that has all its rows of the backup, and keeps its other rows, its settings, its
  * schema and its indexes. No acknowledged write is lost, and an error before the switch leaves the keyspace unchanged.
  *
  * The other rows are copied while writes continue. Then a fence refuses writes, the copy catches up, and the unique and global indexes are
@@ -86,8 +81,7 @@ export class KeyspaceReplacement {
       await this.#checkDefinition(JSON.stringify(indexes), schema);
       await this.#catchUp(hold, !indexes.some(hasClaims));
       await restoreSchema(world, owner.id, schema, signal);
-      const prefix = decodeUtf8(this.#selection.prefix) ?? '';
-      await world.client.keyspaceAdmin.publish(this.#staging, name, id, { prefix });
+      await world.client.keyspaceAdmin.publish(this.#staging, name, id);
     } finally {
       this.#renewals?.close();
       await hold.release();
@@ -128,8 +122,10 @@ export class KeyspaceReplacement {
     const deletions = new InFlightWrites();
     let restored: VersionStream | undefined;
     const isRestored = async (key: Uint8Array, isValue: boolean): Promise<boolean> => {
-      if (this.#mode === 'add' && isValue) throw this.#changed();
-      if (this.#mode !== 'overwrite') return true;
+      if (this.#mode === 'add') {
+        if (isValue) throw this.#changed();
+        return true;
+      }
       if (restored === undefined) {
         restored = new VersionStream(selectedRows(world, this.#selection, signal));
         await restored.next();
@@ -145,7 +141,7 @@ export class KeyspaceReplacement {
           // The latest version of a key is the first.
           if (last !== undefined && equalBytes(key, last)) continue;
           last = key;
-          if (startsWith(key, this.#selection.prefix) && (await isRestored(key, isValue))) continue;
+          if (await isRestored(key, isValue)) continue;
           if (isValue && !takesRows) throw this.#changed();
           if (isValue) written++;
           const sent = isValue

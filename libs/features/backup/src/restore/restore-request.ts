@@ -4,7 +4,6 @@ import type { KeyspaceInfo } from '@holdfast/client';
 import { HoldfastError } from '@holdfast/wire';
 import type { BackupChoice } from '../repository/use-backup.ts';
 import type { BackupWorld } from '../task.ts';
-import type { RestoreMode } from './keyspace-replacement.ts';
 import { valueKind } from './write-rows.ts';
 
 export interface RestoreBackupOptions extends BackupChoice {
@@ -27,6 +26,12 @@ export interface RestoreBackupOptions extends BackupChoice {
   /** For everything: restore API keys, DynamoDB credentials and webhooks too. What was revoked after the backup becomes valid again. */
   readonly apiKeys?: boolean | undefined;
 }
+
+/**
+ * What a restore does with rows that the keyspace has under the prefix. `add`: there must be none. `overwrite`: those with keys of
+ * the backup are replaced. `rollback`: all are replaced or removed.
+ */
+export type RestoreMode = 'add' | 'overwrite' | 'rollback';
 
 export interface RestoredPart {
   readonly keyspace: string;
@@ -59,6 +64,8 @@ export interface RestoreCheckpoint {
   readonly into?: number;
   /** Of a restore into a strong keyspace in use: see {@link TouchedKeys.since}. */
   readonly since?: number | undefined;
+  /** Of a prefix: a revision after the deletion of the rows whose unique values move, and before any put; 0: they are being deleted. */
+  readonly displacedAt?: number | undefined;
   /** Of a part: the id of the keyspace that had the name of the target at first; 0: there was none. */
   readonly target?: number;
   /** The options that determine what is restored. */

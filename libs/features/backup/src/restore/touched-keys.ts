@@ -1,9 +1,9 @@
 import type { AbortSignalLike } from '@holdfast/client';
-import { EMPTY_BYTES, type KeyspaceId, prefixEnd } from '@holdfast/io';
-import { hasCode, HoldfastError } from '@holdfast/wire';
+import { compareBytes, copyBytes, EMPTY_BYTES, type KeyspaceId, prefixEnd } from '@holdfast/io';
+import { rowsIn } from '../cluster/changed-rows.ts';
 import { exported } from '../cluster/exported.ts';
 import { RetentionHold } from '../cluster/retention-hold.ts';
-import { VersionStream } from '../format/row-stream.ts';
+import { type StreamedRow, VersionStream } from '../format/row-stream.ts';
 import type { BackupWorld } from '../task.ts';
 
 /** For so long an interrupted restore into a keyspace in use can be resumed, in milliseconds. */
@@ -17,8 +17,10 @@ export class TouchedKeys {
   /** The revision at which the first attempt began. */
   readonly since: number;
   readonly #hold: RetentionHold;
-  readonly #changes: VersionStream | undefined;
-  #isOpen = false;
+  readonly #signal: AbortSignalLike | undefined;
+  readonly #readChanges: (() => AsyncGenerator<Uint8Array>) | undefined;
+  #changes: VersionStream | undefined;
+  #lastKey: Uint8Array = EMPTY_BYTES;
 
   /** @param since undefined for the first attempt, which has no such keys */
   static async open(
@@ -34,42 +36,51 @@ export class TouchedKeys {
     const { hold, now } = await RetentionHold.take(world, restore, since ?? 0, signal, RESUME_MS);
     if (since === undefined) {
       await hold.moveTo(now, signal);
-      return new TouchedKeys(now, hold, undefined);
+      return new TouchedKeys(now, hold, signal, undefined);
     }
     const section = {
       keyspace: keyspace as KeyspaceId,
       start: prefix,
       end: prefixEnd(prefix) ?? EMPTY_BYTES,
     };
-    async function* readChanges(after: number): AsyncGenerator<Uint8Array> {
-      try {
-        for await (const { rows } of exported(world, section, { after, revision: now }, undefined, signal))
-          yield rows;
-      } catch (cause) {
-        if (!hasCode(cause, 'HF_COMPACTED')) throw cause;
-        const detail =
-          'the cluster no longer knows which rows were deleted since the interrupted attempt: begin a new restore that overwrites the rows';
-        throw new HoldfastError('HF_CONFLICT', { detail, retryable: false, cause });
-      }
-    }
-    return new TouchedKeys(since, hold, new VersionStream(readChanges(since)));
+    const versions = { after: since, revision: now };
+    return new TouchedKeys(since, hold, signal, () =>
+      rowsIn(exported(world, section, versions, undefined, signal)),
+    );
   }
 
-  private constructor(since: number, hold: RetentionHold, changes: VersionStream | undefined) {
+  private constructor(
+    since: number,
+    hold: RetentionHold,
+    signal: AbortSignalLike | undefined,
+    readChanges: (() => AsyncGenerator<Uint8Array>) | undefined,
+  ) {
     this.since = since;
     this.#hold = hold;
-    this.#changes = changes;
+    this.#signal = signal;
+    this.#readChanges = readChanges;
   }
 
-  /** Undefined if there are none. Keys must be asked for in ascending order. */
+  /** Undefined if there are none. */
   get has(): ((key: Uint8Array) => Promise<boolean>) | undefined {
-    const changes = this.#changes;
-    if (changes === undefined) return undefined;
-    return async (key) => {
-      if (!this.#isOpen) await changes.next();
-      this.#isOpen = true;
-      return (await changes.seek(key)) !== undefined;
-    };
+    return this.#readChanges && (async (key) => (await this.find(key)) !== undefined);
+  }
+
+  /** The latest change of a key before this attempt, valid until the next call. A key that does not ascend begins another pass. */
+  async find(key: Uint8Array): Promise<StreamedRow | undefined> {
+    if (this.#readChanges === undefined) return undefined;
+    if (this.#changes === undefined || compareBytes(key, this.#lastKey) <= 0) {
+      this.#changes?.close();
+      this.#changes = new VersionStream(this.#readChanges());
+      await this.#changes.next();
+    }
+    this.#lastKey = copyBytes(key);
+    return this.#changes.seek(key);
+  }
+
+  /** A revision that includes all acknowledged writes. */
+  latest(): Promise<number> {
+    return this.#hold.latest(this.#signal);
   }
 
   /** Unless the restore is complete, the nodes keep the history for its next attempt. */

@@ -187,7 +187,7 @@ describe('a restore into a new cluster', () => {
         expect(await target.client.indexes.list('copy')).toMatchObject(failed);
         await restoreBackup(target.backups, {
           backup: id,
-          part: { keyspace, prefix: 'a' },
+          part: { keyspace },
           rollback: true,
           onWarning,
         });

@@ -27,7 +27,7 @@ import {
   schemaUsersKey,
   findExceededBound,
 } from '@holdfast/catalog';
-import { assert, type KeyInterval, type KeyspaceId, type NodeId, type Revision } from '@holdfast/io';
+import { assert, type KeyspaceId, type NodeId, type Revision } from '@holdfast/io';
 import type { RequestedStep, Transport, CallOptions } from '@holdfast/transport';
 import {
   afterChange,
@@ -53,7 +53,6 @@ import {
   checkKeyspaceName,
   checkedSettings,
 } from './keyspaces.ts';
-import { addPredecessor, keepsRowsOf } from './predecessors.ts';
 import { readKeyspace } from './read-keyspace.ts';
 
 type Stored = StoredRecord<KeyspaceRecord>;
@@ -239,14 +238,13 @@ export class KeyspaceAdmin implements DirectKeyspaces {
    * completes deletions completes it too.
    *
    * @param replaced the id of the keyspace that has the name; undefined: the name must be free
-   * @param options `prefix`: the staging keyspace has all rows of the replaced one, except for those whose keys begin with it
    * @throws HoldfastError `HF_CONFLICT` when one of the keyspaces is not the expected one
    */
   async publish(
     staged: Pick<KeyspaceInfo, 'name' | 'id'>,
     name: string,
     replaced: number | undefined,
-    { prefix = '', ...options }: CallOptions & { readonly prefix?: string } = {},
+    options: CallOptions = {},
   ): Promise<void> {
     checkKeyspaceName(name);
     const staging = await this.#staged(staged, options);
@@ -259,25 +257,10 @@ export class KeyspaceAdmin implements DirectKeyspaces {
       return;
     }
     const record: KeyspaceRecord = { ...old.record, state: 'deleting', successor: staged.name };
-    const predecessors = addPredecessor(old.record, prefix);
-    const steps = [putStep(record), putStep({ ...staging.record, staging: 'switching', predecessors })];
+    const steps = [putStep(record), putStep({ ...staging.record, staging: 'switching' })];
     const revision = await this.#write(name, old.revision, steps, options, staging);
     if (revision === undefined) throw conflict;
     await afterChange('the keyspace is being replaced', () => this.#close({ record, revision }, options));
-  }
-
-  /**
-   * The id of the keyspace that now has these rows of an earlier one. It waits for a switch in progress.
-   *
-   * @returns undefined if that keyspace was deleted, or a restore may have replaced some of the rows
-   */
-  async findSuccessor(
-    { name, id }: Pick<KeyspaceInfo, 'name' | 'id'>,
-    keys: readonly KeyInterval[],
-    options: CallOptions = {},
-  ): Promise<number | undefined> {
-    const record = (await readKeyspace(this.#transport, name, options))?.record;
-    return record?.state === 'active' && keepsRowsOf(record, id, keys) ? record.id : undefined;
   }
 
   async #create(
@@ -676,7 +659,7 @@ function sameOrThrow(stored: Stored, wanted: Chosen): KeyspaceInfo {
 }
 
 function toKeyspaceInfo({ record: stored, revision }: Stored): KeyspaceInfo {
-  const { tracksMigrations: _, predecessors: __, ...record } = stored;
+  const { tracksMigrations: _, ...record } = stored;
   const { replication } = record;
   if (replication === 'raft') return { ...record, revision };
   const replicas = replication.replicas.filter(({ role }) => role !== 'standby');

@@ -41,13 +41,15 @@ function addStep(
     contentType,
     ttlMs,
     lease,
+    isRestored,
     patchFlags = 0,
     valueBytesMax = 0,
   }: TransactionStep,
   computeExpiry: (ttlMs: number) => number,
 ): void {
   if (kind === OpKind.put) {
-    if (lease === undefined) command.put(keyspace, key, contentType, value, computeExpiry(ttlMs));
+    if (isRestored === true) command.put(keyspace, key, contentType, value, ttlMs);
+    else if (lease === undefined) command.put(keyspace, key, contentType, value, computeExpiry(ttlMs));
     else command.write(MutationKind.put, keyspace, key, encodeStoredValue(contentType, value, 0, lease));
   } else if (kind === StepKind.patch) {
     const bytesMax = Math.min(valueBytesMax || VALUE_BYTES_MAX, VALUE_BYTES_MAX);

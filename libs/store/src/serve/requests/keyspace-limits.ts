@@ -52,6 +52,7 @@ export function findExcess(
   const steps = allSteps(toTransaction(reader, op) ?? { success: [], failure: [] });
   let storing: ReadonlySet<TransactionStep> | undefined;
   for (const step of steps) {
+    if (step.isRestored === true) continue;
     const excess = excessOfStep(step, keyspaces.getLimits);
     if (excess !== undefined) return atStep(excess, steps.indexOf(step), steps.length);
     const ofQuota = findQuotaExcess(step, keyspaces);

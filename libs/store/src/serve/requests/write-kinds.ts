@@ -7,6 +7,7 @@ import {
   DELETE_RANGE_KEYS_MAX,
   encodeTransactionAnswer,
   OpKind,
+  RESTORED_STEP_VERSION,
   allSteps,
   findRetryOf,
   type Transaction,
@@ -219,9 +220,16 @@ function proposeTransaction(writes: WriteProposer, write: PendingWrite): void {
       'the write of a model, or the operation assign, needs a newer format: finalize the upgrade of the cluster';
     return writes.refuseByLimit(write, { code: 'HF_UNSUPPORTED', detail });
   }
+  if (
+    version < RESTORED_STEP_VERSION &&
+    allSteps(transaction).some(({ isRestored }) => isRestored === true)
+  ) {
+    const detail = 'restored rows in a transaction need a newer format: finalize the upgrade of the cluster';
+    return writes.refuseByLimit(write, { code: 'HF_UNSUPPORTED', detail });
+  }
   // The records of the cluster are JSON without a type.
   const suspects = allSteps(transaction).filter(
-    (step) => step.keyspace !== SYSTEM_KEYSPACE && isSuspect(step),
+    (step) => step.keyspace !== SYSTEM_KEYSPACE && step.isRestored !== true && isSuspect(step),
   );
   if (suspects.length === 0) return proposeWithSettings(writes, write, transaction);
   // The steps can be in other ranges, whose descriptors this node may lack.
@@ -253,7 +261,7 @@ function proposeSteps(writes: WriteProposer, write: PendingWrite, transaction: T
   const { reader } = call;
   const { checks } = transaction;
   const steps = allSteps(transaction);
-  if (steps.some(({ ttlMs }) => refusesTtl(call, op, ttlMs))) return;
+  if (steps.some(({ ttlMs, isRestored }) => isRestored !== true && refusesTtl(call, op, ttlMs))) return;
   const { descriptor, unique } = replica;
   const isElsewhere = ({ keyspace, key }: { readonly keyspace: number; readonly key: Uint8Array }): boolean =>
     !rangeContains(descriptor, keyspace, key);

@@ -389,8 +389,9 @@ function resolveTransaction(
     patchFlags,
     lease,
     needsQuota,
+    restoredExpiry,
   }: RequestedStep): TransactionStep => {
-    const mayExpire = mayCreateKey(kind) && lease === undefined;
+    const mayExpire = mayCreateKey(kind) && lease === undefined && restoredExpiry === undefined;
     return {
       kind: patchFlags === undefined ? kind : StepKind.patch,
       patchFlags,
@@ -399,9 +400,10 @@ function resolveTransaction(
       key,
       value: value ?? EMPTY_BYTES,
       contentType: contentType ?? EMPTY_BYTES,
-      ttlMs: mayExpire && ttlMs !== 'never' ? (ttlMs ?? defaultTtl(name)) : 0,
+      ttlMs: mayExpire && ttlMs !== 'never' ? (ttlMs ?? defaultTtl(name)) : (restoredExpiry ?? 0),
       ttlByDefault: mayExpire && ttlMs === undefined,
       needsQuota,
+      isRestored: restoredExpiry !== undefined,
       lease,
     };
   };

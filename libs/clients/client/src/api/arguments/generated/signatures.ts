@@ -420,7 +420,7 @@ const RequestedCheck_f4fd = is.object({
   sealed: is.unicode,
   value: is.byteArray,
 }, 'condition', 'key');
-const RequestedStep_4159 = is.object({
+const RequestedStep_2f81 = is.object({
   contentType: is.byteArray,
   key: is.byteArray,
   keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
@@ -428,6 +428,7 @@ const RequestedStep_4159 = is.object({
   lease: REFINED['RequestedStep.lease'],
   needsQuota: is.boolean,
   patchFlags: REFINED['RequestedStep.patchFlags'],
+  restoredExpiry: is.number,
   ttlMs: REFINED['Ttl'],
   value: is.byteArray,
 }, 'key', 'kind');
@@ -438,17 +439,17 @@ const Object_928e = is.object({
   keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
   name: is.unicode,
 }, 'delayMs', 'id', 'keyspace', 'name');
-const TransactionRequest_1ff9 = is.object({
+const TransactionRequest_2d14 = is.object({
   acknowledge: is.arrayOf(Delivery_a085),
   cancel: is.arrayOf(MessageStep_0ed1),
   checks: is.arrayOf(RequestedCheck_f4fd),
   enqueue: is.arrayOf(PreparedMessage_3ae3),
-  failure: is.arrayOf(RequestedStep_4159),
+  failure: is.arrayOf(RequestedStep_2f81),
   fences: is.arrayOf(REFINED['Fence']),
   reschedule: is.arrayOf(Object_928e),
-  success: is.arrayOf(RequestedStep_4159),
+  success: is.arrayOf(RequestedStep_2f81),
 }, 'checks', 'failure', 'success');
-const Variant_edec = is.object({
+const Variant_afbd = is.object({
   afterRevision: is.number,
   beforeRevision: is.number,
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
@@ -472,7 +473,7 @@ const Variant_edec = is.object({
   repeatedSince: is.number,
   tenant: is.number,
   trace: OperationTrace_d852,
-  transaction: TransactionRequest_1ff9,
+  transaction: TransactionRequest_2d14,
 }, 'key', 'keyspace', 'kind', 'transaction');
 const Variant_dbbf = is.object({
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
@@ -545,7 +546,7 @@ const Variant_8ed3 = is.object({
   trace: OperationTrace_d852,
   value: is.byteArray,
 }, 'key', 'keyspace', 'kind', 'value');
-const Variants_39b7 = is.byKind({
+const Variants_0ae4 = is.byKind({
   10: Variant_3b63,
   11: Variant_3b63,
   12: Variant_5651,
@@ -565,7 +566,7 @@ const Variants_39b7 = is.byKind({
   4: Variant_9fb4,
   5: Variant_7532,
   6: Variant_fa6f,
-  7: Variant_edec,
+  7: Variant_afbd,
   8: Variant_5365,
   9: Variant_dbbf,
 });
@@ -581,15 +582,15 @@ const KeyInterval_7c83 = is.object({
   end: is.byteArray,
   start: is.byteArray,
 }, 'end', 'start');
-const TransactionState_c195 = is.object({
+const TransactionState_fcbb = is.object({
   interval: KeyInterval_7c83,
   isChecked: is.boolean,
   isPartial: is.boolean,
   pinned: is.unicode,
   readCommitted: is.boolean,
-  writes: is.arrayOf(RequestedStep_4159),
+  writes: is.arrayOf(RequestedStep_2f81),
 }, 'writes');
-const StatementRequest_999f = is.object({
+const StatementRequest_f39f = is.object({
   atomic: is.oneOf(false),
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
   cursor: is.unicode,
@@ -614,7 +615,7 @@ const StatementRequest_999f = is.object({
   signal: AbortSignalLike_a4c7,
   tenant: is.number,
   text: is.unicode,
-  transaction: TransactionState_c195,
+  transaction: TransactionState_fcbb,
 }, 'parameters', 'text');
 const DeliveryMeter_a49d = is.implementing('of the type DeliveryMeter', 'payForMessage', 'refundDeliveries');
 const WriteOptions_5b4a = is.object({
@@ -1395,11 +1396,11 @@ export const CLIENT = {
   queues: throws({ options: is.optional(Object_81b1) }),
   batch: throws({  }),
   operation: rejects({ idempotencyKey: is.unicode, options: is.optional(CallOptions_1bec) }),
-  execute: rejects({ operation: Variants_39b7, signal: is.optional(AbortSignalLike_a4c7) }),
+  execute: rejects({ operation: Variants_0ae4, signal: is.optional(AbortSignalLike_a4c7) }),
   watch: throws({ query: WatchQuery_80fe, sink: WatchSink_0357 }),
 };
 export const STATEMENTS = {
-  page: rejects({ request: StatementRequest_999f }),
+  page: rejects({ request: StatementRequest_f39f }),
 };
 export const COORDINATION = {
   grantLease: rejects({ ttlMs: is.number, options: is.optional(WriteOptions_5b4a) }),
@@ -1654,10 +1655,10 @@ export const REPLICAS = {
   compact: rejects({ keyspace: REFINED['KeyspaceId'], node: REFINED['NodeId'], name: is.unicode, options: is.optional(CallOptions_1bec) }),
   skipEntry: rejects({ range: REFINED['RangeId'], entry: REFINED['skipEntry(entry)'], options: is.optional(SkipEntryOptions_dca3) }),
 };
-export const SUBMIT = throws({ operation: Variants_39b7, sink: OpSink_566c, tag: is.optional(is.number) });
+export const SUBMIT = throws({ operation: Variants_0ae4, sink: OpSink_566c, tag: is.optional(is.number) });
 export const IN_ORDER = {
   cancel: throws({ ticket: REFINED['cancel(ticket)'], serial: is.number, cause: is.anything }),
-  submit: throws({ operation: Variants_39b7, sink: OpSink_566c, tag: is.number }),
+  submit: throws({ operation: Variants_0ae4, sink: OpSink_566c, tag: is.number }),
 };
 export const SYNC_CLIENT = {
   keyspace: throws({ name: is.unicode, codec: is.optional(REFINED['Codec']) }),

@@ -1,0 +1,110 @@
+import type { AbortSignalLike, RequestedStep } from '@holdfast/client';
+import { type KeyspaceId, utf8 } from '@holdfast/io';
+import { Condition, hasCode, type HoldfastError, OpKind } from '@holdfast/wire';
+import { uniqueName } from '../cluster/restored-rows.ts';
+import { execute } from '../cluster/retry.ts';
+import { readStoredValue } from '../format/stored-value.ts';
+import type { BackupWorld } from '../task.ts';
+import type { RowChange } from './row-changes.ts';
+
+/** A transaction ends with the row that reaches one of these. Its keys count eight times, because they have a lower limit. */
+const BATCH = { rows: 250, bytes: 1024 * 1024 } as const;
+
+/** Applies changes of rows in transactions, which get the claims of unique and global indexes like those of any client. */
+export class ChangeWriter {
+  readonly #world: BackupWorld;
+  readonly #keyspace: KeyspaceId;
+  readonly #onlyAbsent: boolean;
+  readonly #signal: AbortSignalLike | undefined;
+  /** The highest revision of a write; 0: none. */
+  revision = 0;
+  /** The first refusal of a single row, which does not keep the others from being written. */
+  refusal: HoldfastError | undefined;
+
+  /** @param onlyAbsent a key that has a value keeps it */
+  constructor(
+    world: BackupWorld,
+    keyspace: KeyspaceId,
+    onlyAbsent: boolean,
+    signal: AbortSignalLike | undefined,
+  ) {
+    this.#world = world;
+    this.#keyspace = keyspace;
+    this.#onlyAbsent = onlyAbsent;
+    this.#signal = signal;
+  }
+
+  /** @returns false, with nothing written, if the changes do not fit into one transaction */
+  async writeAtOnce(changes: AsyncIterable<RowChange>): Promise<boolean> {
+    let only: readonly RowChange[] | undefined;
+    for await (const batch of toBatches(changes)) {
+      if (only !== undefined) return false;
+      only = batch;
+    }
+    try {
+      return only === undefined || (await this.#commit(only));
+    } catch (error) {
+      if (hasCode(error, 'HF_BATCH_TOO_LARGE')) return false;
+      throw error;
+    }
+  }
+
+  async write(changes: AsyncIterable<RowChange>): Promise<void> {
+    for await (const batch of toBatches(changes)) await this.#writeInParts(batch);
+  }
+
+  async #writeInParts(batch: readonly RowChange[]): Promise<void> {
+    try {
+      if (await this.#commit(batch)) return;
+    } catch (error) {
+      if (
+        !hasCode(
+          error,
+          'HF_BATCH_TOO_LARGE',
+          'HF_NOT_UNIQUE',
+          'HF_VALUE_NOT_INDEXABLE',
+          'HF_SCHEMA_VIOLATION',
+        )
+      )
+        throw error;
+      if (batch.length === 1) this.refusal ??= error;
+    }
+    if (batch.length === 1) return;
+    await this.#writeInParts(batch.slice(0, batch.length >> 1));
+    await this.#writeInParts(batch.slice(batch.length >> 1));
+  }
+
+  /** False if a key that must be absent has a value. */
+  async #commit(batch: readonly RowChange[]): Promise<boolean> {
+    const checks = this.#onlyAbsent ? batch.map(({ key }) => ({ key, condition: Condition.absent })) : [];
+    const operation = {
+      kind: OpKind.transaction,
+      keyspace: this.#keyspace,
+      key: batch[0].key,
+      transaction: { checks, success: batch.map(toStep), failure: [] },
+      idempotencyKey: utf8(uniqueName(this.#world)),
+      idempotencyScope: 'call' as const,
+    };
+    const { succeeded, revision } = await execute(this.#world, operation, this.#signal);
+    if (succeeded) this.revision = Math.max(this.revision, revision);
+    return succeeded;
+  }
+}
+
+function toStep({ key, after }: RowChange): RequestedStep {
+  if (after === undefined) return { kind: OpKind.delete, key };
+  const { contentType, value, expiresAtMs } = readStoredValue(after);
+  return { kind: OpKind.put, key, contentType, value, restoredExpiry: expiresAtMs };
+}
+
+async function* toBatches(changes: AsyncIterable<RowChange>): AsyncGenerator<readonly RowChange[]> {
+  let [batch, bytes] = [[] as RowChange[], 0];
+  for await (const change of changes) {
+    batch.push(change);
+    bytes += 8 * change.key.length + (change.after?.length ?? 0);
+    if (batch.length < BATCH.rows && bytes < BATCH.bytes) continue;
+    yield batch;
+    [batch, bytes] = [[], 0];
+  }
+  if (batch.length > 0) yield batch;
+}

@@ -1,6 +1,11 @@
 /** Numbers of the data path. Part of the protocol: never changed, never reused. */
 
-import { RESTORED_ROWS_BYTES_MAX, TRANSACTION_BYTES_MAX, VALUE_BYTES_MAX } from './limits.ts';
+import {
+  PATCHED_PUT_BYTES_MAX,
+  RESTORED_ROWS_BYTES_MAX,
+  TRANSACTION_BYTES_MAX,
+  VALUE_BYTES_MAX,
+} from './limits.ts';
 
 export const OpKind = {
   get: 1,
@@ -220,8 +225,9 @@ export function isOfInterval(kind: number): boolean {
   );
 }
 
-/** The limit for the value of an operation, in bytes. */
-export function valueBytesLimit(kind: number): number {
+/** The limit for the value of an operation or a step, in bytes. */
+export function valueBytesLimit(kind: number, patchFlags?: number): number {
+  if (isPatchedPut(patchFlags)) return PATCHED_PUT_BYTES_MAX;
   if (kind === OpKind.transaction) return TRANSACTION_BYTES_MAX;
   return kind === OpKind.restoreRows ? RESTORED_ROWS_BYTES_MAX : VALUE_BYTES_MAX;
 }

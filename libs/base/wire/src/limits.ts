@@ -15,6 +15,8 @@ export const BATCH_OPS_MAX = 4096;
 export const KEY_BYTES_MAX = 4096;
 /** A value, in bytes. */
 export const VALUE_BYTES_MAX = 1024 * 1024;
+/** The JSON Patch of a put, in bytes. It has room for the largest value, and for what a model says about that. */
+export const PATCHED_PUT_BYTES_MAX = 1536 * 1024;
 /** Steps of one transaction, checks included. */
 export const TRANSACTION_STEPS_MAX = 1100;
 /** Longest time for which a leader reserves what a failed transaction has read, in milliseconds. */

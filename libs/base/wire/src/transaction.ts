@@ -12,7 +12,7 @@ import {
   storeU53,
   toDataView,
 } from '@holdfast/io';
-import { Condition, findReturned, OpKind, PatchFlag, StepKind } from './data-ops.ts';
+import { Condition, findReturned, OpKind, PatchFlag, StepKind, valueBytesLimit } from './data-ops.ts';
 import {
   STEP_RESULT as RESULT,
   TRANSACTION_ANSWER as ANSWER,
@@ -25,7 +25,7 @@ import { isKeyOfNextRevision } from './revision-key.ts';
 import { readSeenMatches, TRANSACTION_READS_MAX } from './seen-matches.ts';
 import { isStatementStep } from './statement-step.ts';
 import { readSeenRows, SEEN_ROWS_MAX } from './seen-rows.ts';
-import { KEY_BYTES_MAX, TRANSACTION_STEPS_MAX, VALUE_BYTES_MAX } from './limits.ts';
+import { KEY_BYTES_MAX, TRANSACTION_STEPS_MAX } from './limits.ts';
 import { assertU53, putU53 } from './u53.ts';
 import { FINGERPRINT_BYTES } from './fingerprint.ts';
 
@@ -392,7 +392,12 @@ function slicePart(bytes: Uint8Array, start: number, end: number): Uint8Array {
 
 function isPossible(step: AnyStep, check: boolean): boolean {
   const { kind, condition, key, value } = step;
-  if (key.length === 0 || key.length > KEY_BYTES_MAX || value.length > VALUE_BYTES_MAX) return false;
+  if (
+    key.length === 0 ||
+    key.length > KEY_BYTES_MAX ||
+    value.length > valueBytesLimit(OpKind.put, step.patchFlags)
+  )
+    return false;
   if (step.lease !== undefined) {
     const keepsExpiry = ((step.patchFlags ?? 0) & PatchFlag.keepsExpiry) !== 0;
     if (step.lease === 0 || check || kind === OpKind.get || keepsExpiry || step.ttlByDefault === true)

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http';
 import { freeMemory } from '@holdfast/io-node';
-import { HoldfastError, VALUE_BYTES_MAX } from '@holdfast/wire';
+import { HoldfastError, PATCHED_PUT_BYTES_MAX, VALUE_BYTES_MAX } from '@holdfast/wire';
 import type { FastifyRequest } from 'fastify';
 import { SMALL_BODY_BYTES } from './held-bytes.ts';
 import type { RequestContext } from './request-context.ts';
@@ -20,18 +20,22 @@ export function readBody(request: FastifyRequest, payload: IncomingMessage, done
 /** {@link readBody} with the memory of another owner than the exchange of the request. */
 export function readBodyWith(
   exchange: Pick<RequestContext, 'hold' | 'arrived'>,
-  { headers, routeOptions, server }: FastifyRequest,
+  { headers, method, query, routeOptions, server }: FastifyRequest,
   payload: IncomingMessage,
   done: Done,
 ): void {
-  const bytesMax = routeOptions.bodyLimit ?? VALUE_BYTES_MAX;
+  const routeBytesMax = routeOptions.bodyLimit ?? VALUE_BYTES_MAX;
+  const isValue = routeBytesMax === VALUE_BYTES_MAX;
+  const isPatchedPut =
+    isValue && method === 'PUT' && (query as { readonly patch?: unknown }).patch === 'true';
+  const bytesMax = isPatchedPut ? PATCHED_PUT_BYTES_MAX : routeBytesMax;
   const declared = headers['content-length'] === undefined ? undefined : Number(headers['content-length']);
   /** The received bytes, at the beginning of the buffer. */
   let body: Buffer = NOTHING;
   let bytes = 0;
   let reservedBytes = 0;
   const makeRoom = (wanted: number): void => {
-    if (wanted > bytesMax) throw tooLarge(bytesMax);
+    if (wanted > bytesMax) throw tooLarge(bytesMax, routeBytesMax);
     if (wanted <= SMALL_BODY_BYTES || wanted <= reservedBytes) return;
     exchange.hold(wanted - reservedBytes);
     reservedBytes = wanted;
@@ -79,7 +83,7 @@ export function readBodyWith(
 
 const NOTHING = Buffer.alloc(0);
 
-function tooLarge(bytesMax: number): HoldfastError {
-  const code = bytesMax > VALUE_BYTES_MAX ? 'HF_BATCH_TOO_LARGE' : 'HF_VALUE_TOO_LARGE';
+function tooLarge(bytesMax: number, routeBytesMax: number): HoldfastError {
+  const code = routeBytesMax > VALUE_BYTES_MAX ? 'HF_BATCH_TOO_LARGE' : 'HF_VALUE_TOO_LARGE';
   return new HoldfastError(code, { detail: `the limit of the body is ${bytesMax} bytes` });
 }

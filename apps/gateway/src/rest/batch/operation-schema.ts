@@ -15,6 +15,7 @@ import {
   KEYSPACE_NAME_BYTES_MAX,
   OpKind,
   TTL_MS_MAX,
+  PATCHED_PUT_BYTES_MAX,
 } from '@holdfast/wire';
 import { z } from 'zod';
 import { fenceSchema, leaseIdSchema } from '../coordination/coordination-schema.ts';
@@ -194,7 +195,10 @@ export function toWritten(
 ): Pick<RequestedStep, 'value' | 'contentType' | 'ttlMs' | 'patchFlags'> {
   const ttlMs = request.ttl_ms;
   const hasTtl = ttlMs !== undefined;
-  const stored = toStored(request);
+  const stored = toStored(
+    request,
+    request.op === 'put' && request.patch === true ? PATCHED_PUT_BYTES_MAX : undefined,
+  );
   if (request.op !== 'put') {
     const { op, create, return: returning } = request;
     const settings = {

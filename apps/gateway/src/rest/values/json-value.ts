@@ -32,7 +32,10 @@ interface JsonValue {
 }
 
 /** @throws HoldfastError HF_BAD_REQUEST unless there is exactly one value; HF_VALUE_TOO_LARGE. */
-export function toStored({ value, text, base64, content_type: type }: JsonValue): {
+export function toStored(
+  { value, text, base64, content_type: type }: JsonValue,
+  bytesMax = VALUE_BYTES_MAX,
+): {
   readonly value: Uint8Array;
   readonly contentType: Uint8Array;
 } {
@@ -49,7 +52,7 @@ export function toStored({ value, text, base64, content_type: type }: JsonValue)
         ? [encodeUtf8(text), TEXT_BYTES]
         : [Buffer.from(base64 ?? '', 'base64'), EMPTY_BYTES];
   if (bytes === undefined) throw new HoldfastError('HF_BAD_REQUEST', { detail: 'text has a lone surrogate' });
-  if (bytes.length > VALUE_BYTES_MAX) throw new HoldfastError('HF_VALUE_TOO_LARGE');
+  if (bytes.length > bytesMax) throw new HoldfastError('HF_VALUE_TOO_LARGE');
   return { value: bytes, contentType: type === undefined ? typeOfForm : utf8(type) };
 }
 

@@ -30,7 +30,6 @@ import {
   TRANSACTION_READS_MAX,
   TRANSACTION_STEPS_MAX,
   TTL_MS_MAX,
-  VALUE_BYTES_MAX,
   valueBytesLimit,
   writesValue,
 } from '@holdfast/wire';
@@ -49,7 +48,7 @@ export function validateOperation(operation: Operation): HoldfastError | undefin
   if (key.length > KEY_BYTES_MAX || (operation.endKey?.length ?? 0) > KEY_BYTES_MAX) {
     return new HoldfastError('HF_KEY_TOO_LARGE');
   }
-  if (value !== undefined && value.length > valueBytesLimit(kind))
+  if (value !== undefined && value.length > valueBytesLimit(kind, operation.patchFlags))
     return new HoldfastError('HF_VALUE_TOO_LARGE');
   if (idempotencyKey !== undefined) {
     const { length } = idempotencyKey;
@@ -175,10 +174,14 @@ function transactionRefusal(transaction: TransactionRequest): HoldfastError | un
     const detail = `the keys of a transaction have at most ${TRANSACTION_KEY_BYTES_MAX} bytes together`;
     return new HoldfastError('HF_BATCH_TOO_LARGE', { detail });
   }
-  for (const { key, value } of all) {
+  for (const part of all) {
+    const { key, value } = part;
     if (key.length === 0) return new HoldfastError('HF_KEY_INVALID');
     if (key.length > KEY_BYTES_MAX) return new HoldfastError('HF_KEY_TOO_LARGE');
-    if ((value?.length ?? 0) > VALUE_BYTES_MAX) return new HoldfastError('HF_VALUE_TOO_LARGE');
+    if (
+      (value?.length ?? 0) > valueBytesLimit(OpKind.put, 'patchFlags' in part ? part.patchFlags : undefined)
+    )
+      return new HoldfastError('HF_VALUE_TOO_LARGE');
   }
   for (const step of steps) {
     const { contentType, ttlMs, kind, value } = step;

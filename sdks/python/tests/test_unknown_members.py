@@ -154,11 +154,70 @@ def test_what_the_model_knows_is_removed(plain: Keyspace[Any]) -> None:
     assert read(plain) == STORED | {"lines": [{"sku": "c", "tax": {"rate": None}}], "byNumber": {}}
 
 
-def test_they_do_not_reach_another_keyspace(db: Client, plain: Keyspace[Any]) -> None:
+def test_they_reach_another_keyspace_only_through_the_same_model(db: Client, plain: Keyspace[Any]) -> None:
     other = db.keyspace(db.keyspaces.create(f"{plain.name}_copy").name)
     order = read(plain.with_model(Order))
-    other.with_model(Order).set("k", order)
+    other.set("k", order)
     assert read(other) == order.model_dump(mode="json", by_alias=True)
+    other.delete("k")
+    other.with_model(Order).set("k", order)
+    assert read(other) == STORED
+
+
+def test_newer_stored_ones_replace_those_that_were_read(plain: Keyspace[Any]) -> None:
+    orders = plain.with_model(Order)
+    order = read(orders)
+    lines = [{"sku": "a", "tax": {"rate": None}}, {"sku": "b"}, {"sku": "c", "tax": 0.19}]
+    newer = STORED | {"cents": 9900, "pay": {"kind": "card"}, "lines": lines}
+    writes: list[Callable[[], object]] = [
+        lambda: orders.set("k", sell(order)),
+        lambda: plain.set("k", sell(order)),
+        lambda: orders.update("k", dict(sell(order))),
+    ]
+    for write in writes:
+        plain.set("k", newer)
+        write()
+        assert read(plain) == newer | {"stock": 1}
+
+
+class Transfer(BaseModel):
+    kind: Literal["transfer"] = "transfer"
+    holder: str | None = None
+
+
+@dataclasses.dataclass
+class Cash:
+    cents: int
+
+
+HELD = {"kind": "card", "holder": "Ada"}
+
+
+@pytest.mark.parametrize(
+    ("model", "stored", "written", "result"),
+    [
+        (Card | Transfer, HELD, Card(kind="card"), HELD),
+        (Card | Transfer, HELD | {"x": 1}, Transfer(), {"kind": "transfer", "holder": None}),
+        (list[Card | Transfer], [HELD], [Card(kind="card")], [HELD]),
+        (Cash | Line, {"cents": 1, "x": 1}, Line(sku="a"), {"sku": "a"}),
+        (Cash | Line, {"cents": 1, "x": 1}, Cash(2), {"cents": 2, "x": 1}),
+        (Card | dict[str, str], {"x": "1"}, {"y": "1"}, {"y": "1"}),
+    ],
+)
+def test_they_belong_to_an_alternative(
+    plain: Keyspace[Any], model: Any, stored: Any, written: Any, result: Any
+) -> None:
+    plain.set("k", stored)
+    plain.with_model(model).set("k", written)
+    assert read(plain) == result
+
+
+def test_a_write_is_refused_if_the_alternative_is_in_doubt(plain: Keyspace[Any]) -> None:
+    model: Any = Card | dict[str, str]
+    plain.set("k", HELD)
+    with pytest.raises(HoldfastError, match="several alternatives"):
+        plain.with_model(model).set("k", Card(kind="card"))
+    assert read(plain) == HELD
 
 
 class Pay(TypedDict):

@@ -145,7 +145,7 @@ async function evolve(seed: number): Promise<void> {
       ? open(fields).set(key, document)
       : open(fields).update(key, { [field]: document[field] });
     await written.catch((error: Error) => {
-      if (!error.message.includes('would erase data: it changes an element of an array')) throw error;
+      if (!error.message.includes('would erase data: it changes or replaces an element')) throw error;
     });
   };
   const whileWriting = async (fields: Fields, work: Promise<unknown>): Promise<void> => {

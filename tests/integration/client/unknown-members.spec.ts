@@ -1,6 +1,6 @@
 /** An old version of an application reads and writes the rows of a new one. */
 import { inspect, isDeepStrictEqual } from 'node:util';
-import { type Client, model, text } from '@holdfast/client';
+import { type Client, model, text, VALUE_BYTES_MAX } from '@holdfast/client';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { WAYS } from '../../framework/gateway-cluster.ts';
@@ -151,6 +151,18 @@ describe.each(WAYS)('a value that has not come from the model, over %s', (way) =
     expect(await readStored('refused')).toEqual(STORED);
   });
 
+  it('can have the greatest size of a value', async () => {
+    const notes = other.keyspace('default', model(z.object({ note: z.string() })));
+    const full = { note: 'x'.repeat(VALUE_BYTES_MAX - '{"note":""}'.length) };
+    await notes.set('full', full);
+    await notes.atomic().set('full', full).commit();
+    await other.batch().set(notes, 'full', full).send();
+    expect(await readStored('full')).toEqual(full);
+    await expect(notes.set('full', { note: `${full.note}x` })).rejects.toMatchObject({
+      code: 'HF_VALUE_TOO_LARGE',
+    });
+  });
+
   it('starts afresh after a deletion in its transaction', async () => {
     await db.keyspace('default').set('afresh', STORED);
     await other.transaction((tx) => {
@@ -198,6 +210,13 @@ describe.each(WAYS)('a value that has not come from the model, over %s', (way) =
   });
 });
 
+const Pay = z.discriminatedUnion('kind', [
+  z.object({ kind: z.literal('card'), n: z.int() }),
+  z.object({ kind: z.literal('bank'), holder: z.string().optional() }),
+]);
+const CARD = { kind: 'card', n: 1 };
+const HELD = { ...CARD, holder: 'Ada' };
+const OrRecord = z.union([z.object({ a: z.int() }), z.record(z.string(), z.int())]);
 const Tree: z.ZodType = z.lazy(() => z.object({ note: z.string().optional(), left: Tree.optional() }));
 it.for<[string, z.ZodType, stored: unknown, written: unknown, result: unknown]>([
   [
@@ -215,8 +234,28 @@ it.for<[string, z.ZodType, stored: unknown, written: unknown, result: unknown]>(
     z.union([z.object({ a: z.int() }), z.object({ b: z.int() })]),
     { a: 1, x: 1 },
     { b: 1 },
-    { b: 1, x: 1 },
+    { b: 1 },
   ],
+  ['the same alternative', Pay, HELD, { kind: 'card', n: 2 }, { ...HELD, n: 2 }],
+  ['another alternative', Pay, HELD, { kind: 'bank' }, { kind: 'bank' }],
+  [
+    'an alternative of a newer version',
+    Pay,
+    { kind: 'cash', x: 1 },
+    { kind: 'bank' },
+    { kind: 'cash', x: 1 },
+  ],
+  ['alternatives in an array', z.array(Pay), [HELD], [{ kind: 'bank' }, CARD], [{ kind: 'bank' }, HELD]],
+  ['a changed alternative in an array', z.array(Pay), [HELD], [{ kind: 'card', n: 2 }], [HELD]],
+  ['an object or a record', OrRecord, { a: 1, x: 1 }, { a: 2 }, { a: 1, x: 1 }],
+  [
+    'an object or any value',
+    z.union([z.object({ a: z.int() }), z.any()]),
+    { a: 1, x: 1 },
+    { a: 2 },
+    { a: 1, x: 1 },
+  ],
+  ['the record of a union', OrRecord, { x: 1, y: 1 }, { y: 2 }, { y: 2 }],
   ['a strict object', z.strictObject({}), { x: 1 }, {}, { x: 1 }],
   [
     'code that could read them',
@@ -232,12 +271,101 @@ it.for<[string, z.ZodType, stored: unknown, written: unknown, result: unknown]>(
   expect(outcome.status).toBe(isDeepStrictEqual(stored, result) ? 'rejected' : 'fulfilled');
 });
 
-it('shows them neither in JSON, nor in a log, nor in another keyspace', async () => {
-  const read = await storeAndRead('hidden');
-  await db.keyspaces.create('published');
-  await db.keyspace('published', model(Order)).set('hidden', read);
-  const copy = await db.keyspace('published').get('hidden');
-  expect(JSON.stringify(read) + inspect([read, copy?.value], { depth: 9 })).not.toMatch(
+it('keeps them in a value that it has read as one of several possible alternatives', async () => {
+  const rows = db.keyspace('default', model(OrRecord));
+  await db.keyspace('default').set('undecided', { a: 1, x: 1 });
+  await rows.set('undecided', { ...(await rows.get('undecided'))!.value, a: 2 });
+  expect(await readStored('undecided')).toEqual({ a: 2, x: 1 });
+});
+
+it('drops them from a copy that becomes another alternative', async () => {
+  const read = await storeAndRead('switched');
+  await orders().set('switched', { ...read, pay: { ...read.pay, kind: 'bank' } });
+  expect(await readStored('switched')).toEqual({ ...STORED, pay: { kind: 'bank' } });
+});
+
+describe('after a newer version has changed them', () => {
+  const NEWER = {
+    ...STORED,
+    cents: 9900,
+    address: { city: 'Bern' },
+    lines: [{ sku: 'a', tax: 2 }, ...STORED.lines.slice(1)],
+  };
+
+  it.for<[string, (key: string, read: Order) => Promise<unknown>]>([
+    ['set', (key, read) => orders().set(key, sell(read))],
+    ['a handle without the model', (key, read) => db.keyspace('default').set(key, sell(read))],
+    ['update', (key, { address, lines }) => orders().update(key, { stock: 1, address, lines })],
+  ])('keeps the stored ones: %s', async ([key, write]) => {
+    const read = await storeAndRead(key);
+    await db.keyspace('default').set(key, NEWER);
+    await write(key, read);
+    expect(await readStored(key)).toEqual({ ...NEWER, stock: 1 });
+  });
+
+  it('refuses to change their element', async () => {
+    const read = await storeAndRead('stale');
+    await db.keyspace('default').set('stale', NEWER);
+    const lines = read.lines.with(0, { ...read.lines[0], sku: 'z' });
+    await expect(orders().set('stale', { ...read, lines })).rejects.toThrow('Read the value again');
+  });
+
+  it('keeps those that have changed places between elements', async () => {
+    const rows = db.keyspace('default', model(z.array(z.object({ n: z.int() }))));
+    const withMain = (main: number): unknown => [1, 2].map((n) => ({ n, isMain: n === main }));
+    await db.keyspace('default').set('swapped', withMain(1));
+    const read = (await rows.get('swapped'))!.value;
+    await db.keyspace('default').set('swapped', withMain(2));
+    await rows.set('swapped', read);
+    expect(await readStored('swapped')).toEqual(withMain(2));
+  });
+});
+
+it('keeps them with elements that take the known values of each other', async () => {
+  const read = await storeAndRead('renumbered');
+  const [a, , c] = read.lines;
+  await orders().set('renumbered', {
+    ...read,
+    lines: [
+      { ...c, sku: 'a' },
+      { ...a, sku: 'c' },
+    ],
+  });
+  const lines = [
+    { sku: 'a', tax: { rate: null } },
+    { sku: 'c', tax: 1 },
+  ];
+  expect(await readStored('renumbered')).toEqual({ ...STORED, lines });
+});
+
+it('moves them with an object that replaces another one', async () => {
+  const rows = db.keyspace('default', model(z.record(z.string(), z.object({}))));
+  await db.keyspace('default').set('exchanged', { a: { x: 1 }, b: { x: 2 } });
+  const { a, b } = (await rows.get('exchanged'))!.value;
+  await rows.set('exchanged', { a: b, b: a });
+  expect(await readStored('exchanged')).toEqual({ a: { x: 2 }, b: { x: 1 } });
+});
+
+it('says how to replace an element that has them', async () => {
+  const read = await storeAndRead('replaced');
+  const lines = read.lines.slice(1);
+  const replace = () => orders().set('replaced', { ...read, lines: [...lines, { sku: 'new' }] });
+  await expect(replace()).rejects.toThrow('remove it in one write and add the new one in another');
+  await orders().set('replaced', { ...read, lines });
+  await replace();
+});
+
+it('carries them to another keyspace only through the same model', async () => {
+  const read = await storeAndRead('copied');
+  const { name } = await db.keyspaces.create('archive');
+  await db.keyspace(name, model(Order)).set('same', read);
+  await db.keyspace(name, model(Order.extend({}))).set('other', read);
+  await db.keyspace(name).set('plain', read);
+  expect((await db.keyspace(name).get('same'))?.value).toEqual(STORED);
+  const copies = [await db.keyspace(name).get('other'), await db.keyspace(name).get('plain')];
+  await db.queue('copies', { codec: model(Order) }).enqueue(read);
+  const [{ body }] = await db.queue('copies').receive();
+  expect(JSON.stringify(read) + inspect([read, copies, body], { depth: 9 })).not.toMatch(
     /cents|floor|tax|last4/,
   );
 });

@@ -14,7 +14,7 @@ from ._errors import bad_request, stored_value_error
 from ._known_members import describe_known
 from ._model_fields import check_model, find_difference
 from ._models import check_instance, dump, load
-from ._unknown_members import Addition, carry_unknown, is_carrier, list_additions
+from ._unknown_members import Addition, carry_unknown, describe_carried, is_carrier, list_additions
 
 T = TypeVar("T")
 
@@ -41,7 +41,7 @@ class ModelCodec(Codec[T]):
         """Like `decode`, but the value carries the members that its model does not know."""
         value: T = self.decode(data)
         # A validator can have changed the document that it was given.
-        carry_unknown(decode_json(data, keeps_digits=True), value, self.keyspace)
+        carry_unknown(decode_json(data, keeps_digits=True), value, self.keyspace, self.model)
         return value
 
 
@@ -177,27 +177,31 @@ def encode_value(codec: Codec[T], value: T) -> bytes:
 
 def encode_put(codec: Codec[T], value: T, keyspace: str, options: dict[str, Any]) -> tuple[bytes, bool]:
     """The body of a put, and whether it is a JSON Patch that keeps the members unknown to the model."""
-    data, known = _encode_known(codec, value, keyspace)
+    data, known, carried = _encode_known(codec, value, keyspace)
     if (
-        known is True
+        (known is True and not carried)
         or options.get("if_absent")
         or not _JSON_TYPE.match(options.get("content_type", codec.content_type))
     ):
         return data, False
-    return b'[{"op":"assign","path":"","value":%b,"known":%b}]' % (data, _dumps(known).encode()), True
+    rest = _dumps({"known": known, "carried": carried} if carried else {"known": known}).encode()
+    return b'[{"op":"assign","path":"","value":%b,%b]' % (data, rest[1:]), True
 
 
-def _encode_known(codec: Codec[T], value: T, keyspace: str) -> tuple[bytes, Any]:
-    """The value with the unknown members that it carries, and what its model knows."""
+def _encode_known(codec: Codec[T], value: T, keyspace: str) -> tuple[bytes, Any, dict[str, Any]]:
+    """The value with the unknown members that it carries, and `known` and `carried` of its assignment."""
     try:
         data = codec.encode(value)
         if not (isinstance(codec, ModelCodec) or (codec is JSON and is_carrier(value, keyspace))):
-            return data, True
+            return data, True, {}
         model = codec.model if isinstance(codec, ModelCodec) else type(value)
         document = decode_json(data, keeps_digits=True)
-        additions = list_additions(value, document, keyspace)
+        additions = list_additions(
+            value, document, keyspace, model if isinstance(codec, ModelCodec) and keyspace else None
+        )
         converted = _add_unknown(model, value, document, additions) if additions else []
-        return encode_json(document) if additions else data, describe_known(model, document, converted)
+        known = describe_known(model, document, converted)
+        return encode_json(document) if additions else data, known, describe_carried(additions)
     except (TypeError, ValueError) as error:
         raise bad_request(f"the value cannot be written as {codec.content_type}: {error}") from error
 
@@ -209,13 +213,13 @@ def _add_unknown(model: Any, value: Any, document: Any, additions: list[Addition
     """
 
     def try_adding(some: list[Addition]) -> bool:
-        for target, path, member in some:
-            target[path[-1]] = member
+        for each in some:
+            each.target[each.name] = each.value
         with suppress(ValueError):
             if not find_difference(value, load(model, snapshot(document)), ""):
                 return True
-        for target, path, _ in some:
-            del target[path[-1]]
+        for each in some:
+            del each.target[each.name]
         return False
 
     if try_adding(additions):

@@ -5,7 +5,7 @@ from collections.abc import Mapping, Sequence
 from datetime import datetime
 from enum import Enum
 from functools import lru_cache
-from types import UnionType
+from types import NoneType, UnionType
 from typing import Any, ForwardRef, Literal, NamedTuple, TypeVar, Union, get_args, get_origin
 
 from ._models import SCALARS, is_pydantic, is_typeddict, load, member_types, stored_name
@@ -77,6 +77,18 @@ def _describe(model: Any, name: str, info: Any) -> tuple[str, Field]:
         info.serialization_alias or "",
         info.default_factory,
     )
+
+
+def is_required(kind: Any, field: Field) -> bool:
+    """Whether a type that `has_fields` certainly cannot be read from an object without this field."""
+    origin = get_origin(kind) or kind
+    if is_pydantic(origin):
+        return bool(origin.model_fields[field.name].is_required())
+    if is_typeddict(origin):
+        return field.name in origin.__required_keys__
+    own = origin.__dataclass_fields__[field.name]
+    has_default = not (own.init and own.default is own.default_factory is dataclasses.MISSING)
+    return not has_default and NoneType not in get_args(field.kind)
 
 
 def is_generating(factory: Any) -> bool:

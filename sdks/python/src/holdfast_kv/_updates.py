@@ -30,7 +30,7 @@ from ._model_fields import (
     list_parts,
 )
 from ._models import dump, format_time, is_pydantic, load
-from ._unknown_members import list_additions
+from ._unknown_members import describe_carried, list_additions
 
 # The name of a step of a transaction, and its body.
 Patch: TypeAlias = tuple[Literal["merge", "patch"], bytes]
@@ -122,14 +122,18 @@ def _to_assignments(
     codec: ModelCodec[Any], model: Any, given: dict[str, Any], converted: dict[str, Any]
 ) -> dict[str, dict[str, Any]]:
     """For each member, the operation that replaces it and keeps the unknown members of its objects."""
-    for target, path, member in list_additions(given, converted, codec.keyspace):
-        target[path[-1]] = member
+    additions = list_additions(given, converted, codec.keyspace, codec.model)
+    for each in additions:
+        each.target[each.name] = each.value
+    carried = describe_carried(additions)
     assignments = {}
     for name, part in converted.items():
         whole = describe_known(model, {name: part}, ())
         known = whole is True or whole.get("members", {}).get(name, whole.get("others", True))
         added = _add(_pointer(name), part)
         assignments[name] = added if isinstance(known, bool) else added | {"op": "assign", "known": known}
+        if name in carried and not isinstance(known, bool):
+            assignments[name]["carried"] = carried[name]
     return assignments
 
 

@@ -122,6 +122,7 @@ const PATCH_OPERATION: Json = {
     from: { ...text, description: 'For `move` and `copy`.' },
     value: { description: 'For all other operations except `remove`.' },
     known: { description: 'For `assign`: the members that it may remove. It keeps all others.' },
+    carried: { description: 'For `assign`: the members of the value that yield to stored ones.' },
   },
 };
 export const PATCHES: Json = {

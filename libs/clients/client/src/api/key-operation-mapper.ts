@@ -98,8 +98,8 @@ export class KeyOperationMapper<T> {
     const codec = this.#codec;
     const put = keepsMembers ? codec[TO_PUT]?.(value) : undefined;
     if (put !== undefined) return put;
-    const carrier = isPlainJson(codec) ? encodeCarrier(codec, value, this.keyspace) : undefined;
-    return { value: carrier ?? encodeValue(codec, value), isPatch: false };
+    const carrier = isPlainJson(codec) ? encodeCarrier(codec, value, this.keyspace, keepsMembers) : undefined;
+    return carrier ?? { value: encodeValue(codec, value), isPatch: false };
   }
 
   /** The encoded value, for a check. */

@@ -1,6 +1,8 @@
 import { concatBytes, utf8 } from '@holdfast/io';
 import { badRequest, HoldfastError } from '@holdfast/wire';
+import { type Carried, describeCarried } from './carried-members.ts';
 import { type Codec, json, type JsonOptions } from './codec.ts';
+import { findDifference } from './difference.ts';
 import { describeKnown, type Known } from './known-members.ts';
 import {
   type Addition,
@@ -18,12 +20,19 @@ interface Assignment {
   readonly path: string;
   readonly value?: unknown;
   readonly known?: Known;
+  readonly carried?: Carried | undefined;
 }
 
 /** A value or a part of one, with the unknown members that it carries, and what its model knows of the one that it replaces. */
 interface Encoded {
   readonly bytes: Uint8Array;
   readonly known: Known;
+  readonly carried: Carried | undefined;
+}
+
+interface Put {
+  readonly value: Uint8Array;
+  readonly isPatch: boolean;
 }
 
 /** Converts the changes of an update into a JSON Patch. A merge patch could not store `null`. */
@@ -40,7 +49,7 @@ const BINDERS = new WeakMap<object, (keyspace: string) => ModelCodec<unknown>>()
 
 export interface ModelCodec<T> extends Codec<T> {
   readonly [TO_JSON_PATCH]?: (changes: unknown, creates: boolean) => readonly Assignment[];
-  [TO_PUT]?(value: T): { readonly value: Uint8Array; readonly isPatch: boolean };
+  [TO_PUT]?(value: T): Put;
 }
 
 /**
@@ -65,10 +74,11 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
       throw badRequest(`the model would read ${difference} back as another value`);
     // The code of the model can have changed the first one.
     const document = plain.decode(bytes);
-    const additions = listAdditions(value, document, path, keyspace);
+    const additions = listAdditions(value, document, path, keyspace, keyspace === '' ? undefined : schema);
     const converted = addUnknown(part, value, document, additions);
     const known = describeKnown(part, document, converted);
-    return { bytes: additions.length === 0 ? bytes : plain.encode(document), known };
+    if (additions.length === 0) return { bytes, known, carried: undefined };
+    return { bytes: plain.encode(document), known, carried: describeCarried(additions) };
   }
 
   /** @returns the names of the members that it has left out, because they would change what the model reads */
@@ -144,9 +154,13 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
       // This refuses a cycle, which the search for missing fields would follow.
       plain.encode(value);
       checkComplete(field, value, path);
-      const { bytes, known } = encode(field, value, path, keyspace);
+      const { bytes, known, carried } = encode(field, value, path, keyspace);
       const written = { path, value: plain.decode(bytes) };
-      return [known === true ? { op: 'add', ...written } : { op: 'assign', ...written, known }];
+      return [
+        known === true && carried === undefined
+          ? { op: 'add', ...written }
+          : { op: 'assign', ...written, known, carried },
+      ];
     });
   }
 
@@ -157,14 +171,11 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
       decode(bytes) {
         const stored = plain.decode(bytes);
         const value = parse(schema, stored, '');
-        return keyspace === NO_KEYSPACE ? value : carryUnknown(stored, value, keyspace, codec);
+        return keyspace === NO_KEYSPACE
+          ? value
+          : carryUnknown(stored, value, { keyspace, schema, reader: codec });
       },
-      [TO_PUT](value) {
-        const { bytes, known } = encode(schema, value, '', keyspace);
-        if (known === true) return { value: bytes, isPatch: false };
-        const end = utf8(`,"known":${JSON.stringify(known)}}]`);
-        return { value: concatBytes([ASSIGNMENT_START, bytes, end]), isPatch: true };
-      },
+      [TO_PUT]: (value) => toPut(encode(schema, value, '', keyspace)),
       [TO_JSON_PATCH](changes, creates) {
         const object = findObject(schema);
         if (object === undefined)
@@ -193,24 +204,40 @@ export function forKeyspace<T>(codec: Codec<T>, keyspace: string): ModelCodec<T>
  * Encodes a value for a keyspace without a model, if a model has read it there and it carries unknown members.
  *
  * @param plain a codec of JSON
+ * @param keepsMembers false if the write can replace no document
  */
 export function encodeCarrier(
   plain: Codec<unknown>,
   value: unknown,
   keyspace: string,
-): Uint8Array | undefined {
+  keepsMembers: boolean,
+): Put | undefined {
   const reader = findReader(value, keyspace);
   if (reader === undefined) return undefined;
   try {
     // Only the model knows the members that its code has converted.
-    return forKeyspace(reader, keyspace).encode(value);
+    const codec = forKeyspace(reader, keyspace);
+    return (
+      (keepsMembers ? codec[TO_PUT]?.(value) : undefined) ?? { value: codec.encode(value), isPatch: false }
+    );
   } catch (error) {
     // The value need not fit the model any more.
     if (!(error instanceof HoldfastError)) throw error;
   }
   const document = plain.decode(plain.encode(value));
-  listAdditions(value, document, '', keyspace).forEach(addMember);
-  return plain.encode(document);
+  const additions = listAdditions(value, document, '', keyspace);
+  additions.forEach(addMember);
+  return toPut({
+    bytes: plain.encode(document),
+    known: true,
+    carried: keepsMembers ? describeCarried(additions) : undefined,
+  });
+}
+
+function toPut({ bytes, known, carried }: Encoded): Put {
+  if (known === true && carried === undefined) return { value: bytes, isPatch: false };
+  const end = utf8(`,${JSON.stringify({ known, carried }).slice(1)}]`);
+  return { value: concatBytes([ASSIGNMENT_START, bytes, end]), isPatch: true };
 }
 
 function addMember({ target, name, value }: Addition): void {
@@ -271,22 +298,4 @@ function parse<T>(schema: ModelSchema<T>, value: unknown, parent: string): T {
 function keeps(schema: ModelSchema, value: null | undefined): boolean {
   const result = validate(schema, value);
   return result.issues === undefined && result.value === value;
-}
-
-/** The pointer to the first part that differs. A member that is undefined counts as absent. */
-function findDifference(written: unknown, read: unknown, path: string): string | undefined {
-  if (written === read) return undefined;
-  const here = path || 'the value';
-  if (typeof written !== 'object' || typeof read !== 'object' || written === null || read === null)
-    return here;
-  if (!isPlainObject(written) || !isPlainObject(read)) {
-    if (Object.getPrototypeOf(written) !== Object.getPrototypeOf(read)) return here;
-    // The state of a Date or a URL is in none of its members.
-    if ('toJSON' in written && JSON.stringify(written) !== JSON.stringify(read)) return here;
-  }
-  for (const name of new Set([...Object.keys(written), ...Object.keys(read)])) {
-    const found = findDifference((written as Members)[name], (read as Members)[name], `${path}/${name}`);
-    if (found !== undefined) return found;
-  }
-  return undefined;
 }

@@ -13,54 +13,72 @@ export interface Addition {
   readonly name: string;
   readonly value: unknown;
   readonly pointer: string;
+  /** Of the target, and of the object that had the member when it was read. */
+  readonly place: Place;
+  readonly origin: Place;
 }
 
-interface Origin {
-  /** The members are written only there, because a model can also serve to hide fields from a copy. */
+interface Place {
+  /** From the root of the document, with `*` for every index. */
+  readonly pointer: string;
+  /** From the value that is read or written. */
+  readonly path: readonly string[];
+  /** The JSON of the outermost element of an array around it. */
+  readonly element?: unknown;
+}
+
+/** Where and how a document was read. */
+interface Source {
   readonly keyspace: string;
+  readonly schema: object;
+  readonly reader: Codec<unknown>;
+}
+
+interface Origin extends Source {
   readonly members: Members;
-  /** The model that has read them; only of a whole document. */
-  readonly reader?: Codec<unknown>;
+  readonly place: Place;
 }
 
 const ORIGIN = Symbol('holdfast.unknownMembers');
 /** A value has only an empty token, so that a log of it does not show what its model hides. */
 const ORIGINS = new WeakMap<object, Origin>();
+const ROOT: Place = { pointer: '', path: [] };
 
 /** Adds to the result of a model what that has dropped of the stored document. */
-export function carryUnknown<T>(stored: unknown, read: T, keyspace: string, reader: Codec<unknown>): T {
-  let hasUnknown = false;
-  visit(read, stored, '', (own, document) => {
-    hasUnknown ||= Object.keys(document).some((name) => !Object.hasOwn(own, name));
-  });
-  if (!hasUnknown) return read;
+export function carryUnknown<T>(stored: unknown, read: T, source: Source): T {
+  const hasUnknown = (own: Members, document: Members): boolean =>
+    Object.keys(document).some((name) => !Object.hasOwn(own, name));
+  if (!someObject(read, stored, hasUnknown)) return read;
   /** Copies the objects, because a model can return frozen and shared ones. */
-  const mark = (own: unknown, document: unknown): unknown => {
+  const mark = (own: unknown, document: unknown, place: Place): unknown => {
     if (own === document || !isContainer(own) || !isContainer(document) || !isAlike(own, document))
       return own;
     const isCopied = Array.isArray(own) || isPlainObject(own);
     const copy = !isCopied ? own : Array.isArray(own) ? [...own] : { ...own };
-    for (const name of Object.keys(own).filter((one) => Object.hasOwn(document, one)))
-      Reflect.set(copy, name, mark(own[name], document[name]));
+    for (const name of Object.keys(own).filter(
+      (one) => Object.hasOwn(document, one) && isContainer(own[one]),
+    ))
+      Reflect.set(copy, name, mark(own[name], document[name], enter(place, document, name)));
     const members = Object.entries(document).filter(([name]) => !Object.hasOwn(own, name));
-    const isRoot = document === stored;
-    if (!Array.isArray(own) && (isRoot || members.length > 0)) {
+    if (!Array.isArray(own) && (place === ROOT || members.length > 0)) {
       const token = {};
-      ORIGINS.set(token, { keyspace, members: Object.fromEntries(members), ...(isRoot && { reader }) });
+      ORIGINS.set(token, { ...source, members: Object.fromEntries(members), place });
       Reflect.set(copy, ORIGIN, token);
     }
     return Object.isFrozen(own) ? Object.freeze(copy) : copy;
   };
-  return mark(read, stored) as T;
+  return mark(read, stored, ROOT) as T;
 }
 
-/** The model that has read a value, or the one of which it is a copy, if the document had unknown members. */
+/** The model that has read a value in a keyspace, or the one of which it is a copy, if the document had unknown members. */
 export function findReader(value: unknown, keyspace: string): Codec<unknown> | undefined {
-  return findOrigin(value, keyspace)?.reader;
+  const origin = findOrigin(value);
+  return origin?.keyspace === keyspace && origin.place === ROOT ? origin.reader : undefined;
 }
 
 /**
- * The members that the objects of a value carry.
+ * The members that the objects of a value carry. They reach another keyspace only through the model that has read them, because a model
+ * can also serve to hide fields from a copy.
  *
  * @param json the JSON form of the value, whose objects are the targets
  */
@@ -69,42 +87,58 @@ export function listAdditions(
   json: unknown,
   pointer: string,
   keyspace: string,
+  schema?: object,
 ): readonly Addition[] {
   const additions: Addition[] = [];
-  visit(value, json, pointer, (own, target, at) => {
-    for (const [name, member] of Object.entries(findOrigin(own, keyspace)?.members ?? {}))
-      if (!Object.hasOwn(target, name))
-        additions.push({ target, name, value: member, pointer: toPointer(at, name) });
-  });
+  const visit = (own: unknown, target: unknown, place: Place): void => {
+    if (!isContainer(own) || !isContainer(target) || !isAlike(own, target)) return;
+    const origin = findOrigin(own);
+    if (origin !== undefined && (origin.keyspace === keyspace || origin.schema === schema))
+      for (const [name, member] of Object.entries(origin.members))
+        if (!Object.hasOwn(target, name))
+          additions.push({
+            target,
+            name,
+            value: member,
+            pointer: toPointer(place.pointer, name),
+            place,
+            origin: origin.place,
+          });
+    for (const name of Object.keys(own))
+      if (isContainer(own[name]) && Object.hasOwn(target, name))
+        visit(own[name], target[name], enter(place, target, name));
+  };
+  if (someObject(value, json, (own) => ORIGIN in own)) visit(value, json, { pointer, path: [] });
   return additions;
 }
 
-function findOrigin(value: unknown, keyspace: string): Origin | undefined {
+function findOrigin(value: unknown): Origin | undefined {
   const token = isContainer(value) ? (value as { readonly [ORIGIN]?: object })[ORIGIN] : undefined;
-  const origin = token && ORIGINS.get(token);
-  return origin?.keyspace === keyspace ? origin : undefined;
+  return token && ORIGINS.get(token);
 }
 
-/** Reports each object of a value together with its JSON form. */
-function visit(
-  value: unknown,
-  json: unknown,
-  pointer: string,
-  onObject: (own: Members, json: Members, pointer: string) => void,
-): void {
-  if (value === json || !isContainer(value) || !isContainer(json) || !isAlike(value, json)) return;
-  if (!Array.isArray(value)) onObject(value, json, pointer);
-  for (const name of Object.keys(value))
-    if (isContainer(value[name]) && Object.hasOwn(json, name))
-      visit(value[name], json[name], enter(pointer, value, name), onObject);
+/** Tests the objects of a value together with their JSON forms. Most values have no unknown members, so it tracks no places. */
+function someObject(value: unknown, json: unknown, test: (own: Members, json: Members) => boolean): boolean {
+  if (value === json || !isContainer(value) || !isContainer(json) || !isAlike(value, json)) return false;
+  if (!Array.isArray(value) && test(value, json)) return true;
+  return Object.keys(value).some(
+    (name) =>
+      isContainer(value[name]) && Object.hasOwn(json, name) && someObject(value[name], json[name], test),
+  );
 }
 
 function isAlike(a: object, b: object): boolean {
   return Array.isArray(a) ? Array.isArray(b) && a.length === b.length : !Array.isArray(b);
 }
 
-function enter(pointer: string, parent: object, name: string): string {
-  return toPointer(pointer, Array.isArray(parent) ? '*' : name);
+function enter({ pointer, path, element }: Place, parent: Members, name: string): Place {
+  const child = parent[name];
+  const isElement = Array.isArray(parent);
+  return {
+    pointer: toPointer(pointer, isElement ? '*' : name),
+    path: [...path, name],
+    element: element ?? (isElement ? child : undefined),
+  };
 }
 
 function isContainer(value: unknown): value is Members {

@@ -31,6 +31,9 @@ export interface ZodSchema extends ModelSchema {
     readonly in?: ZodSchema;
     readonly out?: ZodSchema;
     readonly getter?: () => ZodSchema;
+    readonly values?: readonly unknown[];
+    readonly entries?: Readonly<Record<string, unknown>>;
+    readonly coerce?: boolean;
     readonly checks?: readonly unknown[];
   };
 }

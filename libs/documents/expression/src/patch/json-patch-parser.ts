@@ -1,6 +1,8 @@
 import { equalBytes, keyText } from '@holdfast/io';
 import { Char, findEnd, JSON_DEPTH_MAX, skipSpace, unescapeString, visitItems } from '@holdfast/json';
 import { type Token } from './json-text.ts';
+import { parseCarried } from './carried-members.ts';
+import type { Carried } from './json-part.ts';
 import { type KnownMembers, parseKnownMembers } from './known-members.ts';
 import { PatchError } from './patch-error.ts';
 
@@ -33,7 +35,8 @@ export type PatchOperation =
 
 export interface AssignOperation extends Operands {
   readonly op: 'assign';
-  readonly known: KnownMembers | undefined;
+  readonly known: KnownMembers;
+  readonly carried: Carried | undefined;
 }
 
 interface Operands {
@@ -104,12 +107,14 @@ function toOperation(
   if (op === 'move' && from.length < path.length && beginsWith(path, from))
     fail('a value cannot be moved into itself');
   if (op !== 'assign') return { op, path, from, value };
+  const carried = members.get('carried');
   return {
     op,
     path,
     from,
     value,
     known: parseKnownMembers(members.get('known') ?? fail('known is missing')),
+    carried: carried && parseCarried(carried),
   };
 }
 

@@ -95,17 +95,23 @@ export function applyOperation(
   }
 }
 
-/** Like {@link applyOperation}, but it yields where its caller can pause. A value that does not exist is added. */
+/**
+ * Like {@link applyOperation}, but it yields where its caller can pause. A value that does not exist is added.
+ *
+ * @param isStored false for the empty object that stands for a missing document
+ */
 export function* applyAssignment(
   json: Uint8Array,
-  { path, value, known }: AssignOperation,
+  isStored: boolean,
+  operation: AssignOperation,
   budget: WorkBudget,
 ): Generator<undefined, Uint8Array, undefined> {
+  const { path, value } = operation;
   budget.charge(value.length);
   const found = search(json, path, budget);
-  if (found.depth < path.length) return add(json, path, value, budget);
+  if (found.depth < path.length || !isStored) return add(json, path, value, budget);
   const old = json.subarray(found.start, found.end);
-  return replace(json, found, yield* keepUnknownMembers(old, value, known, budget));
+  return replace(json, found, yield* keepUnknownMembers(old, operation, budget));
 }
 
 function search(json: Uint8Array, path: readonly Token[], budget: WorkBudget): Found {

@@ -1,23 +1,42 @@
-import { keyText } from '@holdfast/io';
-import { Char, unescapeString, findEnd, visitItems } from '@holdfast/json';
+import { Char, findEnd, visitItems } from '@holdfast/json';
+import { readName, readScalar } from './json-part.ts';
 import { PatchError } from './patch-error.ts';
 
-/**
- * The members that the writer of a value knows, which is the member `known` of the operation `assign`. Undefined, or `true` in JSON,
- * stands for all of them, at any depth.
- */
+/** The members that the writer of a value knows, which is the member `known` of the operation `assign`. */
 export interface KnownMembers {
   /** Of an object, by {@link readName}. */
-  readonly members: ReadonlyMap<string, KnownMembers | undefined>;
+  readonly members: ReadonlyMap<string, KnownMembers>;
   /** What happens to the other members of an object. Those of a record are known too. */
-  readonly others: 'kept' | 'refused' | { readonly known: KnownMembers | undefined };
+  readonly others: 'kept' | 'refused' | KnownMembers;
   /** Of the elements of an array. */
-  readonly items: KnownMembers | undefined;
+  readonly items: KnownMembers;
+  /** The alternatives of a union, which describe an object in the place of this. */
+  readonly anyOf: readonly KnownMembers[] | undefined;
+  /** An object fits an alternative if it has the required members, and no tag with another value than those, by {@link readScalar}. */
+  readonly required: readonly string[];
+  readonly tags: ReadonlyMap<string, ReadonlySet<string>>;
 }
 
+const NO_NAMES: readonly string[] = [];
+const NO_ENTRIES: ReadonlyMap<string, never> = new Map<string, never>();
+
+/** All members at any depth, which is `true` in JSON. */
+export const ALL: KnownMembers = {
+  members: NO_ENTRIES,
+  get others() {
+    return ALL;
+  },
+  get items() {
+    return ALL;
+  },
+  anyOf: undefined,
+  required: NO_NAMES,
+  tags: NO_ENTRIES,
+};
+
 /** @param json valid JSON @throws PatchError */
-export function parseKnownMembers(json: Uint8Array): KnownMembers | undefined {
-  /** The end of the value that `parse` has read last. */
+export function parseKnownMembers(json: Uint8Array): KnownMembers {
+  /** The end of the value that was read last. */
   let end = 0;
   const visitMembers = (at: number, visit: (name: string, value: number) => void): void => {
     if (json[at] !== Char.openObject) throw malformed();
@@ -26,40 +45,54 @@ export function parseKnownMembers(json: Uint8Array): KnownMembers | undefined {
       return end;
     });
   };
-  const parse = (at: number): KnownMembers | undefined => {
+  const parseMap = <T>(at: number, read: (at: number) => T): ReadonlyMap<string, T> => {
+    const map = new Map<string, T>();
+    visitMembers(at, (name, value) => map.set(name, read(value)));
+    return map;
+  };
+  const parseList = <T>(at: number, read: (at: number) => T): readonly T[] => {
+    if (json[at] !== Char.openArray) throw malformed();
+    const list: T[] = [];
+    end = visitItems(json, at, (value) => {
+      list.push(read(value));
+      return end;
+    });
+    return list;
+  };
+  const parseName = (at: number): string => {
+    if (json[at] !== Char.quote) throw malformed();
+    return readName(json, at, (end = findEnd(json, at)));
+  };
+  const parseTag = (at: number): ReadonlySet<string> =>
+    new Set(parseList(at, (value) => readScalar(json, value, (end = findEnd(json, value)))));
+  const parse = (at: number): KnownMembers => {
     if (json[at] === Char.lowerT) {
       end = findEnd(json, at);
-      return undefined;
+      return ALL;
     }
-    const members = new Map<string, KnownMembers | undefined>();
+    let { members, items, anyOf, required, tags } = ALL;
     let others: KnownMembers['others'] = 'kept';
-    let items: KnownMembers | undefined;
     visitMembers(at, (keyword, value) => {
-      if (keyword === 'members') visitMembers(value, (name, inner) => members.set(name, parse(inner)));
+      if (keyword === 'members') members = parseMap(value, parse);
       else if (keyword === 'items') items = parse(value);
+      else if (keyword === 'anyOf') anyOf = parseList(value, parse);
+      else if (keyword === 'required') required = parseList(value, parseName);
+      else if (keyword === 'tags') tags = parseMap(value, parseTag);
       else if (keyword !== 'others') throw malformed();
       else if (json[value] === Char.lowerF) [others, end] = ['refused', findEnd(json, value)];
-      else others = { known: parse(value) };
+      else others = parse(value);
     });
-    return { members, others, items };
+    return { members, others, items, anyOf, required, tags };
   };
   return parse(0);
 }
 
-/** The name `[start, end)`, with its quotes, in a form that does not depend on its escapes. */
-export function readName(json: Uint8Array, start: number, end: number): string {
-  return keyText(unescapeString(json, start + 1, end - 1));
-}
-
-export function isKnown({ members, others }: KnownMembers, name: string): boolean {
-  return typeof others === 'object' || members.has(name);
-}
-
-/** What is known of the value of a member. One that is unknown itself is taken as a whole. */
+/** What is known of the value of a member; undefined if the member itself is unknown. */
 export function enterMember({ members, others }: KnownMembers, name: string): KnownMembers | undefined {
-  return typeof others === 'object' && !members.has(name) ? others.known : members.get(name);
+  return members.get(name) ?? (typeof others === 'object' ? others : undefined);
 }
 
 function malformed(): PatchError {
-  return new PatchError('malformed', 'known must be true, or an object with members, others and items');
+  const keywords = 'members, others, items, anyOf, required and tags';
+  return new PatchError('malformed', `known must be true, or an object with ${keywords}`);
 }

@@ -66,7 +66,7 @@ export function* applyPatch(
         const before = document.length;
         document =
           operation.op === 'assign'
-            ? yield* applyAssignment(document, operation, budget)
+            ? yield* applyAssignment(document, json !== undefined || position > 0, operation, budget)
             : applyOperation(document, operation, budget, findPrecision);
         if (document.length > before) checkSize(document);
       } catch (error) {

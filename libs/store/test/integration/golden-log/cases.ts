@@ -505,6 +505,21 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
       ),
     ),
   ],
+  'the operation assign with alternatives and carried members': [
+    put([
+      '{"p":{"t":"a","u":1},"c":2,"list":[{"k":1,"u":1.0},{"k":2,"u":2}]}',
+      '{"p":{"t":"b","u":1,"x":1},"list":[{"k":1,"u":2},{"k":2,"u":3}]}',
+      '{"p":{"u":1}}',
+      '{"p":{"t":"c"}}',
+    ]),
+    ...['true', '"edited"', 'false'].map((state) =>
+      patch(
+        `[{"op":"assign","path":"","value":{"p":{"t":"a"},"c":1,"list":[{"k":2,"u":1}]},"known":{"members":{"p":{"anyOf":[{"tags":{"t":["a"]}},{"tags":{"t":["b"]},"required":["u"],"members":{"u":true}}]},"list":{"items":{"members":{"k":true}}}}},"carried":{"c":true,"list":{"0":{"u":${state}}}}}]`,
+        state === 'true' ? ['1', '2', '3', 'new'] : ['0', '1'],
+        PATCHED_PUT,
+      ),
+    ),
+  ],
   'the keys of a table': [
     setSchema('{}', [
       { name: 'p', type: 'N' },

@@ -118,7 +118,7 @@ class Query(Generic[T]):
     def _to_model(self, row: dict[str, Any]) -> Any:
         value = to_model(self._model, row, _subject(row), load_row)
         if isinstance(row.get("_value"), dict):
-            carry_unknown(row["_value"], value, self._keyspace)
+            carry_unknown(row["_value"], value, self._keyspace, self._model)
         return value
 
     def _page(self, cursor: str | None, limit: int) -> dict[str, Any]:

@@ -208,7 +208,8 @@ export interface TransactionOperation extends BaseOperation<typeof OpKind.transa
   readonly fingerprint?: Uint8Array | undefined;
   /**
    * Its idempotency key is that of a statement (ADR 0173). The record then has the kind `query`, and always has the response: a
-   * transaction with a larger one is refused. A repetition of a refused one gets the response of a failed check. Not over HTTP.
+   * transaction with a larger one is refused. A repetition of a refused one gets the response of a failed check. With a step of
+   * the kind `result`, the response can be as large as the transaction, and only a success is recorded. Not over HTTP.
    */
   readonly isStatement?: boolean | undefined;
 }
@@ -319,7 +320,7 @@ export interface RequestedCheck {
 }
 
 export interface RequestedStep {
-  /** Get, put, delete or increment. */
+  /** Get, put, delete, increment, or a `StepKind`, which HTTP does not have. */
   readonly kind: TransactionStep['kind'];
   /** Default: that of the operation. */
   readonly keyspace?: string | KeyspaceId | undefined;

@@ -73,6 +73,8 @@ export const StepKind = {
   putAtRevision: 27,
   /** Changes a part of a JSON document, or replaces a value and keeps its expiry: see {@link PatchFlag}. */
   patch: 28,
+  /** Writes nothing, and returns its value as the result of the whole transaction: see `result-step.ts`. */
+  result: 29,
 } as const;
 export type StepKind = (typeof StepKind)[keyof typeof StepKind];
 
@@ -146,12 +148,17 @@ export function findReturned({
 }
 
 export function isStepKind(kind: number): kind is StepKind {
-  return kind >= StepKind.sum && kind <= StepKind.patch;
+  return kind >= StepKind.sum && kind <= StepKind.result;
+}
+
+/** True for the steps of a transaction that can change their key. */
+export function changesKey(kind: number): boolean {
+  return kind !== OpKind.get && kind !== StepKind.result;
 }
 
 /** True for steps that write a value of their own, which can expire. */
 export function writesValue(kind: number): boolean {
-  return kind === OpKind.put || (isStepKind(kind) && kind !== StepKind.patch);
+  return kind === OpKind.put || (kind >= StepKind.sum && kind <= StepKind.putAtRevision);
 }
 
 /** True for writes that can give a key its first value. The limits and the time to live of the keyspace apply to them. */

@@ -31,6 +31,7 @@ export {
   isOfInterval,
   isOfRange,
   isStepKind,
+  changesKey,
   isWrite,
   mayCreateKey,
   findReturned,
@@ -226,6 +227,13 @@ export {
   omitRepeatedStatements,
   readStatementStep,
 } from './statement-step.ts';
+export {
+  findResultStep,
+  misusesResultStep,
+  NEEDS_FORMAT_7,
+  RESULT_STEP_VERSION,
+  RESULT_TYPE,
+} from './result-step.ts';
 export { readSeenRows, SEEN_ROWS_MAX, SeenRowsBuilder } from './seen-rows.ts';
 export {
   EMPTY_TRANSACTION_MESSAGE,

@@ -27,8 +27,8 @@ export const TRANSACTION_BYTES_MAX = 8 * 1024 * 1024;
 export const TRANSACTION_KEY_BYTES_MAX = 512 * 1024;
 /** Rows of a backup in one request, in bytes. Nodes can write them as a table of their own. */
 export const RESTORED_ROWS_BYTES_TARGET = 6 * 1024 * 1024;
-/** Most bytes of the rows in one request of a restore: the usual size, and one more page of an export. */
-export const RESTORED_ROWS_BYTES_MAX = 8 * 1024 * 1024;
+/** Most bytes of the rows in one request of a restore: the usual size and one more page of rows, or a page of records. */
+export const RESTORED_ROWS_BYTES_MAX = 11 * 1024 * 1024;
 /** Keys that one range deletion removes. The client repeats it for the rest. */
 export const DELETE_RANGE_KEYS_MAX = 1000;
 /** Keys that one counting scan reads. The client repeats it for the rest. */

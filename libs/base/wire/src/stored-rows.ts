@@ -28,8 +28,8 @@ const STORED_OVERHEAD_BYTES = 1024;
 
 /** Bytes of rows in one response to an export, and in one request to restore. The first row is always included. */
 export const STORED_ROWS_BYTES_TARGET = 512 * 1024;
-/** Most bytes of a page of an export: the usual size, and one more row of the largest size. */
-export const STORED_ROWS_BYTES_MAX = 3 * 1024 * 1024;
+/** Most bytes of a page of an export: the usual size, and one more record of an idempotency key of the largest size. */
+export const STORED_ROWS_BYTES_MAX = 11 * 1024 * 1024;
 
 /** Builds stored rows. Reusable after `reset`. */
 export class StoredRowsBuilder {

@@ -12,7 +12,15 @@ import {
   storeU53,
   toDataView,
 } from '@holdfast/io';
-import { Condition, findReturned, OpKind, PatchFlag, StepKind, valueBytesLimit } from './data-ops.ts';
+import {
+  changesKey,
+  Condition,
+  findReturned,
+  OpKind,
+  PatchFlag,
+  StepKind,
+  valueBytesLimit,
+} from './data-ops.ts';
 import {
   STEP_RESULT as RESULT,
   TRANSACTION_ANSWER as ANSWER,
@@ -21,6 +29,7 @@ import {
 } from './generated/layout.ts';
 import { ProtocolError } from './holdfast-error.ts';
 import { readNumber } from './number-types.ts';
+import { misusesResultStep } from './result-step.ts';
 import { isKeyOfNextRevision } from './revision-key.ts';
 import { readSeenMatches, TRANSACTION_READS_MAX } from './seen-matches.ts';
 import { isStatementStep } from './statement-step.ts';
@@ -309,6 +318,7 @@ export function readTransaction(bytes: Uint8Array): Transaction {
     at += STEP.bytes + step.key.length + step.contentType.length + step.value.length;
   }
   if (at !== bytes.length) throw new ProtocolError('malformed', 'steps and bytes differ in length');
+  if (misusesResultStep(lists)) throw new ProtocolError('malformed', 'place of a result step');
   if (countStatementReads(lists.checks) > TRANSACTION_READS_MAX)
     throw new ProtocolError('limit', 'the reads of statements');
   return lists as Transaction;
@@ -392,15 +402,11 @@ function slicePart(bytes: Uint8Array, start: number, end: number): Uint8Array {
 
 function isPossible(step: AnyStep, check: boolean): boolean {
   const { kind, condition, key, value } = step;
-  if (
-    key.length === 0 ||
-    key.length > KEY_BYTES_MAX ||
-    value.length > valueBytesLimit(OpKind.put, step.patchFlags)
-  )
-    return false;
+  if (key.length === 0 || key.length > KEY_BYTES_MAX) return false;
+  if (value.length > valueBytesLimit(OpKind.put, step.patchFlags) && kind !== StepKind.result) return false;
   if (step.lease !== undefined) {
     const keepsExpiry = ((step.patchFlags ?? 0) & PatchFlag.keepsExpiry) !== 0;
-    if (step.lease === 0 || check || kind === OpKind.get || keepsExpiry || step.ttlByDefault === true)
+    if (step.lease === 0 || check || !changesKey(kind) || keepsExpiry || step.ttlByDefault === true)
       return false;
   }
   if (check) {
@@ -415,6 +421,7 @@ function isPossible(step: AnyStep, check: boolean): boolean {
   if (condition !== Condition.none) return false;
   switch (kind) {
     case OpKind.put:
+    case StepKind.result:
       return true;
     case StepKind.putAtRevision:
       return isKeyOfNextRevision(key);

@@ -18,6 +18,7 @@ import {
   StatementPatcher,
 } from '@holdfast/expression';
 import {
+  changesKey,
   isStatementStep,
   OpKind,
   type Transaction,
@@ -145,7 +146,7 @@ export class IndexCosts {
     let most = 0;
     for (const list of [success, failure]) {
       const writes = list
-        .filter((step) => step.kind !== OpKind.get && this.has(step.keyspace) && isOwn(step))
+        .filter((step) => changesKey(step.kind) && this.has(step.keyspace) && isOwn(step))
         .map(toRowWrite);
       const steps = yield* this.#ofWrites(writes, TRANSACTION_INDEX_STEPS_MAX);
       // What a put may write, a transaction may write too.

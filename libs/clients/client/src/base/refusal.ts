@@ -10,9 +10,11 @@ import {
 import {
   allSteps,
   badRequest,
+  changesKey,
   CONTENT_TYPE_BYTES_MAX,
   countStatementReads,
   EXPIRES_AT_MS_MAX,
+  findResultStep,
   FINGERPRINT_BYTES,
   HoldfastError,
   IDEMPOTENCY_KEY_BYTES_MAX,
@@ -22,6 +24,7 @@ import {
   isOfRange,
   isWrite,
   KEY_BYTES_MAX,
+  misusesResultStep,
   OP_KIND_MAX,
   OpKind,
   PatchFlag,
@@ -174,11 +177,15 @@ function transactionRefusal(transaction: TransactionRequest): HoldfastError | un
     const detail = `the keys of a transaction have at most ${TRANSACTION_KEY_BYTES_MAX} bytes together`;
     return new HoldfastError('HF_BATCH_TOO_LARGE', { detail });
   }
+  if (misusesResultStep(transaction))
+    return badRequest('a result is the last step of a transaction that writes nothing if it fails');
+  const result = findResultStep(transaction);
   for (const part of all) {
     const { key, value } = part;
     if (key.length === 0) return new HoldfastError('HF_KEY_INVALID');
     if (key.length > KEY_BYTES_MAX) return new HoldfastError('HF_KEY_TOO_LARGE');
     if (
+      part !== result &&
       (value?.length ?? 0) > valueBytesLimit(OpKind.put, 'patchFlags' in part ? part.patchFlags : undefined)
     )
       return new HoldfastError('HF_VALUE_TOO_LARGE');
@@ -213,7 +220,7 @@ function readsRefusal(checks: TransactionRequest['checks']): HoldfastError | und
 function findLeaseProblem({ kind, lease, ttlMs, patchFlags = 0 }: RequestedStep): string | undefined {
   if (lease === undefined) return undefined;
   if (!isCount(lease) || lease === 0) return 'the id of a lease is an integer from 1 to 2^53-1';
-  if (kind === OpKind.get) return 'a read takes no lease';
+  if (!changesKey(kind)) return 'a read takes no lease';
   const hasExpiry = ttlMs !== undefined || (patchFlags & PatchFlag.keepsExpiry) !== 0;
   return hasExpiry ? 'a write with a lease can neither have a time to live nor keep one' : undefined;
 }

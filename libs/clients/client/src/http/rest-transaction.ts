@@ -20,6 +20,7 @@ import {
 } from '@holdfast/transport';
 import {
   Condition,
+  findResultStep,
   findRetryOf,
   findReturned,
   isStepKind,
@@ -49,6 +50,7 @@ export function missingInTransaction({ transaction, keyspace }: Operation): stri
     return 'keyspaces by number';
   if (steps.some(({ kind, value }) => kind === OpKind.increment && !Number.isSafeInteger(readDelta(value))))
     return 'increments beyond 2^53';
+  if (findResultStep(transaction) !== undefined) return 'result steps';
   if (steps.some(({ kind }) => isStepKind(kind))) return 'steps of Deno KV';
   if (steps.some(({ kind, lease }) => lease !== undefined && kind === OpKind.delete))
     return 'deletions that depend on a lease';

@@ -16,7 +16,7 @@ const HEAD = concatBytes([utf8('HFBP'), Uint8Array.of(1, 0, 0, 0)]);
 const BLOCK_HEAD_BYTES = 16;
 const CHECKED_BYTES = 12;
 /** Greater than any block, so a damaged length is detected before memory is allocated. */
-const BLOCK_BYTES_MAX = 8 * 1024 * 1024;
+const BLOCK_BYTES_MAX = 16 * 1024 * 1024;
 
 export interface PartCodec {
   readonly codec: BackupCodec;

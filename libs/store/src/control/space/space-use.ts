@@ -1,6 +1,7 @@
 import { withoutDeleteStatements } from '@holdfast/expression';
 import {
   allSteps,
+  changesKey,
   findReturned,
   OpKind,
   StepKind,
@@ -40,7 +41,7 @@ export function classifyTransaction(
 ): SpaceUse {
   const steps = allSteps(transaction);
   const writes = withoutDeleteStatements(steps).filter(
-    ({ kind, keyspace }) => kind !== OpKind.get && kind !== OpKind.delete && keyspace !== SYSTEM_KEYSPACE,
+    ({ kind, keyspace }) => changesKey(kind) && kind !== OpKind.delete && keyspace !== SYSTEM_KEYSPACE,
   );
   const has = (wanted: TransactionStep['kind']): boolean => writes.some(({ kind }) => kind === wanted);
   const isOfCoordination = [...new Set(writes.map(({ keyspace }) => keyspace))].every(isInternal);
@@ -78,6 +79,7 @@ export function estimateTransaction(
   const steps = allSteps(transaction);
   const ofUsers = steps.filter(({ keyspace, lease }) => lease === undefined && !isInternal(keyspace));
   const values = isPart ? 0 : ofUsers.filter(({ kind }) => kind === OpKind.get).length;
+  // A record with a result can be larger, but only by documents that its transaction deletes.
   const returnedBytes = !isPart && steps.some(findReturned) ? RECORD_PAYLOAD_BYTES_MAX : 0;
   const bytes = [...transaction.checks, ...steps].reduce(
     (sum, { key, value }) => sum + estimateDeletion(key.length) + value.length,

@@ -60,6 +60,8 @@ function addStep(
       patchFlags,
       bytesMax,
     );
+  } else if (kind === StepKind.result) {
+    command.write(MutationKind.result, keyspace, key, value);
   } else if (isStepKind(kind)) {
     command.write(
       stepInLog(kind),

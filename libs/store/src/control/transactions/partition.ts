@@ -8,12 +8,12 @@ import {
 } from '@holdfast/io';
 import {
   allSteps,
+  changesKey,
   type CheckStep,
   Condition,
   encodeStatementStep,
   findEndKey,
   isStatementStep,
-  OpKind,
   readSeenMatches,
   readStatementStep,
   type Transaction,
@@ -108,7 +108,7 @@ class Draft {
     const interval = 'condition' in step ? comparedInterval(step) : undefined;
     if (interval !== undefined) this.#intervals.push(interval);
     const known = this.#keys.get(key);
-    const writes = 'kind' in step && step.kind !== OpKind.get;
+    const writes = 'kind' in step && changesKey(step.kind);
     this.#keys.set(key, {
       key,
       inSuccess: known?.inSuccess === true || (writes && list === 'success'),

@@ -1,5 +1,5 @@
 import { type NodeId, randomInteger } from '@holdfast/io';
-import { type ErrorCode, findRetryOf } from '@holdfast/wire';
+import { type ErrorCode, findResultStep, findRetryOf } from '@holdfast/wire';
 import { Resolution } from '../../log/commands/command.ts';
 import type { WriteFailure, WriteWaiter } from '../../range/proposals.ts';
 import { GROUP_SIZE_MAX } from '../../range/state/transactions/group-members.ts';
@@ -156,6 +156,9 @@ export class RunningTransaction implements Member {
     } else if (parts === undefined || own?.range !== replica.id) {
       // The client has an old map, or this node has.
       this.#refuse('HF_WRONG_RANGE');
+    } else if (findResultStep(transaction) !== findResultStep(own.transaction)) {
+      // A repetition would not find its record after a split.
+      this.#refuse('HF_BAD_REQUEST');
     } else {
       this.#division = { own, others: parts.slice(0, -1) };
       if (hasIntervals(replica.descriptor, own.intervals)) return this.#division;

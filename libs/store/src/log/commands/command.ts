@@ -36,6 +36,7 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * sum, min, max  tree key            stored value, a number: see `arithmetic.ts`; steps of transactions
  * putAtRevision  tree key            stored value; its key ends in `keyOfNextRevision`; likewise
  * patch          tree key            u8 `PatchFlag`s | u32 limit of the result | stored value, whose bytes are the patch; likewise
+ * result         tree key            the bytes to return; likewise
  * ```
  *
  * `generation` is that of the descriptor with which the leader has checked the keys, modulo 2^32. If
@@ -121,8 +122,15 @@ export const MutationKind = {
   patch: 32,
   /** Sets or removes the schema of a keyspace in the range. */
   schema: 33,
+  /** Last step of a transaction, from version 7 on: returns its value, and only a success is recorded. */
+  result: 34,
 } as const;
 export type MutationKind = (typeof MutationKind)[keyof typeof MutationKind];
+
+/** Whether a step of a transaction can change its key. */
+export function isChange(kind: MutationKind): boolean {
+  return kind !== MutationKind.get && kind !== MutationKind.result;
+}
 
 /** Numbers are part of the log format. */
 export const ConditionKind = {

@@ -46,6 +46,7 @@ const STEP_KINDS: Readonly<Record<StepKind, MutationKind>> = {
   [StepKind.max]: MutationKind.max,
   [StepKind.putAtRevision]: MutationKind.putAtRevision,
   [StepKind.patch]: MutationKind.patch,
+  [StepKind.result]: MutationKind.result,
 };
 
 /** The number of such a step in the log. */

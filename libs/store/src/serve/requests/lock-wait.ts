@@ -1,5 +1,5 @@
 import { compareBytes, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
-import { allSteps, type DataRequestReader, findRetryOf, OpKind } from '@holdfast/wire';
+import { allSteps, changesKey, type DataRequestReader, findRetryOf, OpKind } from '@holdfast/wire';
 import { rangeContains } from '../../range/state/descriptor.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { Lock } from '../../range/state/transactions/lock-table.ts';
@@ -78,7 +78,7 @@ export function describeWrite(
     return { keys: [dataKey(reader.keyspaceId(op), reader.key(op))] };
   const transaction = kind === OpKind.transaction ? toTransaction(reader, op) : undefined;
   if (transaction === undefined) return { keys: [] };
-  const writes = allSteps(transaction).filter((step) => step.kind !== OpKind.get);
+  const writes = allSteps(transaction).filter((step) => changesKey(step.kind));
   return {
     keys: writes.map(({ keyspace, key }) => dataKey(keyspace, key)),
     retryOf: findRetryOf(transaction.checks),

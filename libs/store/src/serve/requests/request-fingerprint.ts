@@ -2,6 +2,7 @@ import { type Kernels, storeU16, storeU32, storeU53 } from '@holdfast/io';
 import {
   allSteps,
   type DataRequestReader,
+  findResultStep,
   FINGERPRINT_BYTES,
   OpKind,
   type Transaction,
@@ -36,9 +37,14 @@ export class RequestFingerprints {
     return supplied && transaction ? this.#bind(supplied, transaction) : this.#hash(reader, op);
   }
 
-  /** Senders know keyspaces by name. With the ids, a request for keyspaces that were recreated is another one. */
+  /**
+   * Senders know keyspaces by name. With the ids, a request for keyspaces that were recreated is another one. The attempts of a
+   * change with a result have only the keyspace of that step in common.
+   */
   #bind(supplied: Uint8Array, transaction: Transaction): Uint8Array {
-    const ids = new Set([...transaction.checks, ...allSteps(transaction)].map(({ keyspace }) => keyspace));
+    const result = findResultStep(transaction);
+    const steps = result === undefined ? [...transaction.checks, ...allSteps(transaction)] : [result];
+    const ids = new Set(steps.map(({ keyspace }) => keyspace));
     // The first byte stays 0, which is no kind of operation.
     const bytes = new Uint8Array(1 + supplied.length + 4 * ids.size);
     bytes.set(supplied, 1);

@@ -1,6 +1,7 @@
 import { EMPTY_BYTES, type KeyspaceId, equalBytes } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import {
+  changesKey,
   type DataRequestReader,
   DEADLINE_MS_DEFAULT,
   decodeSequencedKey,
@@ -51,6 +52,9 @@ import { RANGE_INDEXES_MAX } from '../../range/state/indexes/range-index.ts';
 import { weighDefinitions } from '../../range/state/descriptor-limits.ts';
 
 const INDEX_RULES = `in unique and global indexes, a write adds at most ${CLAIMS_MAX} values; ${TRANSACTION_INDEX_RULE}`;
+
+const RESULT_KEY_RULE =
+  'the key of a result step must be in the range of the greatest key of its transaction';
 
 const SPLIT_RETRY_MS = 250;
 
@@ -279,6 +283,7 @@ export class WriteExecutor implements WriteProposer {
         call.refuse(op, code, {
           outcome: 'not_applied',
           retryAfterMs: RETRY_AFTER_MS,
+          ...(code === 'HF_BAD_REQUEST' && { detail: RESULT_KEY_RULE }),
           ...(isFenced && { detail: RESTORING_DETAIL }),
           ...(conflict !== undefined && {
             detail: describeConflict(transaction, conflict),
@@ -518,9 +523,7 @@ function createEstimate(
     const isOwn = ({ keyspace, key }: { readonly keyspace: number; readonly key: Uint8Array }): boolean =>
       rangeContains(replica.descriptor, keyspace, key);
     if (transaction === undefined) return undefined;
-    const isIndexed = allSteps(transaction).some(
-      (step) => step.kind !== OpKind.get && known.has(step.keyspace),
-    );
+    const isIndexed = allSteps(transaction).some((step) => changesKey(step.kind) && known.has(step.keyspace));
     return isIndexed ? (costs) => costs.ofTransaction(transaction, isOwn) : undefined;
   }
   const keyspace = reader.keyspaceId(op);

@@ -6,10 +6,13 @@ import {
   type DataRequestReader,
   DELETE_RANGE_KEYS_MAX,
   encodeTransactionAnswer,
+  findResultStep,
+  NEEDS_FORMAT_7,
   OpKind,
   RESTORED_STEP_VERSION,
   allSteps,
   findRetryOf,
+  RESULT_STEP_VERSION,
   type Transaction,
   type TransactionStep,
   TTL_MS_MAX,
@@ -205,14 +208,16 @@ function proposeTransaction(writes: WriteProposer, write: PendingWrite): void {
   const { call, op } = write;
   const transaction = toTransaction(call.reader, op);
   if (transaction === undefined) return call.refuse(op, 'HF_BAD_REQUEST', { detail: 'not a transaction' });
+  const { version } = write.replica.proposals;
+  if (version < RESULT_STEP_VERSION && findResultStep(transaction) !== undefined)
+    return writes.refuseByLimit(write, { code: 'HF_UNSUPPORTED', detail: NEEDS_FORMAT_7 });
   try {
-    verifyPrograms(transaction, write.replica.proposals.version);
+    verifyPrograms(transaction, version);
   } catch (error) {
     if (!(error instanceof ProgramError || error instanceof CostError)) throw error;
     const code = error instanceof CostError ? 'HF_QUERY_TOO_LARGE' : 'HF_QUERY_INVALID';
     return writes.refuseByLimit(write, { code, detail: error.message });
   }
-  const { version } = write.replica.proposals;
   const isTooNew = ({ value, patchFlags = 0 }: TransactionStep): boolean =>
     findPatchVersion(value, patchFlags) > version;
   if (version < ASSIGN_VERSION && allSteps(transaction).some(isTooNew)) {

@@ -7,6 +7,7 @@ import {
   type Command,
   condition,
   createIndex,
+  createWithResult,
   decideGroup,
   patch,
   prepareAlone,
@@ -519,6 +520,12 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
         PATCHED_PUT,
       ),
     ),
+  ],
+  'a result is recorded only with a success': [
+    put(['{}']),
+    createWithResult('0', 1),
+    createWithResult('1', 2),
+    createWithResult('2', 3),
   ],
   'the keys of a table': [
     setSchema('{}', [

@@ -360,6 +360,20 @@ export function decideGroup(members: readonly { readonly key: string; readonly f
   ];
 }
 
+/** A statement under one idempotency key that creates `key`, and returns a result of this size. */
+export function createWithResult(key: string, resultBytes: number): Command {
+  return [
+    `create ${key} with a result of ${resultBytes} bytes`,
+    (command) => {
+      command.idempotencyKey(utf8('once'), new Uint8Array(FINGERPRINT_BYTES), 2 ** 45, true);
+      command.transaction(1, 2, 0);
+      command.check(KEYSPACE, utf8(key), ConditionKind.absent, 0, EMPTY_BYTES);
+      command.put(KEYSPACE, utf8(key), utf8(JSON_TYPE), utf8('{}'), 0);
+      command.write(MutationKind.result, KEYSPACE, utf8('z'), new Uint8Array(resultBytes).fill(0x61));
+    },
+  ];
+}
+
 function encodeHead(serial: number, members: readonly MemberHead[]): Uint8Array {
   const id = encodeTransactionId(rangeId(9), 1, serial);
   return encodePrepareHead({ id, anchor: dataKey(1000, utf8('anchor')), members });

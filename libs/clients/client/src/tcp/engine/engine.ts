@@ -38,6 +38,7 @@ import type { NodeLink } from '../link/node-link.ts';
 import type { ClientObserver } from '../../base/observer.ts';
 import type { Router } from '../routing/router.ts';
 import { Watches, type WatchesHost } from '../watch/watches.ts';
+import { explainOldNode } from './old-node.ts';
 import { OpResponse, StepResponse } from './op-response.ts';
 import { Dispatcher } from './dispatcher.ts';
 import type { EngineOptions } from './engine-options.ts';
@@ -306,7 +307,7 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
 
   answered(op: PendingOp, link: NodeLink, reader: DataResponseReader, i: number): void {
     if (!reader.ok(i)) {
-      this.#retries.failed(op, link, reader.error(i));
+      this.#retries.failed(op, link, explainOldNode(op, link.version, reader.error(i)));
       return;
     }
     link.breaker.succeeded();

@@ -107,6 +107,11 @@ export class NodeLink implements Initiator, WatchedLink {
     return this.#nodeId;
   }
 
+  /** Of the protocol; 0 before the handshake. */
+  get version(): number {
+    return this.#version;
+  }
+
   get ready(): boolean {
     return this.#state === 'ready';
   }

@@ -2,7 +2,7 @@ import { intersectSpans, joinSpans } from '@holdfast/index';
 import { BytesMap, compareBytes, countWhile, type KeyInterval, maxKey, minKey, overlaps } from '@holdfast/io';
 import { allSteps, type ReadSpan } from '@holdfast/wire';
 import { dataKey, decodeKeyspaceId } from '../../../base/tree-keys.ts';
-import { MutationKind } from '../../../log/commands/command.ts';
+import { isChange, type MutationKind } from '../../../log/commands/command.ts';
 
 /** The entries of an index that a check has read. */
 export interface IndexIntervals {
@@ -43,7 +43,7 @@ export function usedKeys(
   const reads: Uint8Array[] = [];
   const writes: Uint8Array[] = [];
   const compared: UsedKeys[] = [];
-  for (const { kind, key } of allSteps(unit)) (kind === MutationKind.get ? reads : writes).push(key);
+  for (const { kind, key } of allSteps(unit)) (isChange(kind) ? writes : reads).push(key);
   for (const check of unit.checks) {
     if (check.compared === undefined) reads.push(check.key);
     else compared.push({ ...NO_KEYS, ...check.compared });

@@ -59,6 +59,12 @@ export function hasSucceeded(
   return kind !== MutationKind.transaction || succeeded;
 }
 
+/** The step of the kind `result`, if the mutation has one: see `result-step.ts` of `libs/base/wire`. */
+export function findResult({ success }: Pick<AtomicMutation, 'success'>): Step | undefined {
+  const last = success.at(-1);
+  return last?.kind === MutationKind.result ? last : undefined;
+}
+
 /** False for a mutation that only finds or records an outcome under its idempotency key. It waits for no lock. */
 export function usesKeys({ votes }: AtomicMutation): boolean {
   return votes === undefined || (!votes.isOver && votes.readAt === undefined);

@@ -3,6 +3,7 @@ import { createDocumentBudget, type WorkBudget } from '@holdfast/expression';
 import {
   encodeTransactionAnswer,
   isStatementStep,
+  RESULT_TYPE,
   STEP_RESULT_HEAD_BYTES,
   type StepResult,
   TRANSACTION_ANSWER_HEAD_BYTES,
@@ -18,7 +19,7 @@ import {
 } from '../transactions/votes.ts';
 import { combined, isArithmetic } from './arithmetic.ts';
 import { ABSENT, type LiveVersion } from './command-overlay.ts';
-import { ConditionKind, MutationKind } from '../../../log/commands/command.ts';
+import { ConditionKind, isChange, MutationKind } from '../../../log/commands/command.ts';
 import type { Decision, ReadLive } from './decision.ts';
 import type { DocumentWork } from './document-work.ts';
 import { after } from '../indexes/paced-work.ts';
@@ -26,7 +27,7 @@ import { APPLIED, isDocumentVerdict, type MutationOutcome, refused } from './out
 import { type PlannedWrite, putAtRevision } from './planned-write.ts';
 import { holds, incremented } from './step-effects.ts';
 import { readLease, readStoredValue } from '../../../base/stored-value.ts';
-import type { Step, AtomicMutation } from './atomic-mutation.ts';
+import { findResult, type Step, type AtomicMutation } from './atomic-mutation.ts';
 
 /** How many of the following steps are read in advance when one must be read from disk. */
 const AHEAD_MAX = 8;
@@ -58,12 +59,16 @@ export class TransactionEvaluator {
   #results: StepResult[] = [];
   /** Equal on all replicas, whether or not they build the response. */
   #answerBytes: number = TRANSACTION_ANSWER_HEAD_BYTES;
+  /** The record of a statement always has its response. */
+  readonly #answerBytesMax: number;
 
   constructor(unit: AtomicMutation, readLive: ReadLive, isAnswered: boolean, documents: DocumentWork) {
     this.#documents = documents;
     this.#unit = unit;
     this.#readLive = readLive;
     this.#isAnswered = isAnswered;
+    const hasSmallRecord = unit.idempotencyKey?.isStatement === true && findResult(unit) === undefined;
+    this.#answerBytesMax = hasSmallRecord ? RECORD_PAYLOAD_BYTES_MAX : TRANSACTION_BYTES_MAX;
   }
 
   decide(): Decision | Promise<Decision> {
@@ -74,8 +79,7 @@ export class TransactionEvaluator {
   }
 
   get #isTooLarge(): boolean {
-    const isStatement = this.#unit.idempotencyKey?.isStatement === true;
-    return this.#answerBytes > (isStatement ? RECORD_PAYLOAD_BYTES_MAX : TRANSACTION_BYTES_MAX);
+    return this.#answerBytes > this.#answerBytesMax;
   }
 
   #check(check: Step, live: LiveVersion): boolean | Promise<boolean> {
@@ -125,7 +129,7 @@ export class TransactionEvaluator {
       if (refusal === undefined) return undefined;
       this.#refusal = refusal;
       const { key } = writes[refusal.counter];
-      return steps.findLastIndex((step) => step.kind !== MutationKind.get && equalBytes(step.key, key));
+      return steps.findLastIndex((step) => isChange(step.kind) && equalBytes(step.key, key));
     });
   }
 
@@ -173,6 +177,7 @@ export class TransactionEvaluator {
   }
 
   #live({ key, kind }: Step): LiveVersion | Promise<LiveVersion> {
+    if (kind === MutationKind.result) return ABSENT;
     const known = this.#known.get(key);
     if (known !== undefined) return known;
     const isBlind = kind === MutationKind.put || kind === MutationKind.putAtRevision;
@@ -195,6 +200,11 @@ export class TransactionEvaluator {
     const { key, kind, value } = step;
     if (kind === MutationKind.patch)
       return isStatementStep({ patchFlags: value[0] }) ? this.#evaluate(step, live) : this.#patch(step, live);
+    if (kind === MutationKind.result) {
+      const { revision } = this.#unit;
+      this.#answer({ revision, found: false, value, contentType: RESULT_TYPE, expiresAtMs: 0 });
+      return true;
+    }
     if (kind === MutationKind.get) {
       this.#read(key, live);
       return true;

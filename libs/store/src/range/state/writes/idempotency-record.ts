@@ -35,10 +35,12 @@ import {
   writeStoredValue,
 } from '../../../base/stored-value.ts';
 import { touchedKeys } from './touched-keys.ts';
-import type { IdempotencyKey, AtomicMutation } from './atomic-mutation.ts';
+import { findResult, type IdempotencyKey, type AtomicMutation } from './atomic-mutation.ts';
 
 /** Most requests with one idempotency key whose outcomes a merge keeps. Repetitions of others are refused. */
 const JOINED_RECORDS_MAX = 16;
+/** Most bytes of those outcomes together, so that they fit into a frame. The records of format 6 cannot reach it. */
+const JOINED_RECORDS_BYTES_MAX = 10 * 1024 * 1024;
 
 /** No key is after it. */
 const LAST_KEY = new Uint8Array(KEY_BYTES_MAX).fill(0xff);
@@ -71,7 +73,7 @@ export function encodeIdempotencyRecord(
     succeeded: outcome.succeeded,
     expiresAtMs: idempotencyKey.recordExpiresAtMs,
     keys: touchedKeys(unit),
-    payload: isKept(outcome) ? outcome.payload : EMPTY_BYTES,
+    payload: isKept(unit, outcome) ? outcome.payload : EMPTY_BYTES,
   };
   const { fingerprint, recordExpiresAtMs } = idempotencyKey;
   const valueBytes = fingerprint.length + operationRecordBytes(record);
@@ -81,8 +83,8 @@ export function encodeIdempotencyRecord(
   return stored;
 }
 
-function isKept({ payload }: MutationOutcome): boolean {
-  return payload.length <= RECORD_PAYLOAD_BYTES_MAX;
+function isKept(unit: AtomicMutation, { payload }: MutationOutcome): boolean {
+  return payload.length <= RECORD_PAYLOAD_BYTES_MAX || findResult(unit) !== undefined;
 }
 
 interface StoredRecord {
@@ -155,10 +157,13 @@ export function joinRecords(
   closed: ClosedKeyspaces,
 ): Uint8Array | undefined {
   const records = new Map<string, Uint8Array>();
+  let bytes = 0;
   for (const one of stored.flatMap(splitValues)) {
     const name = keyText(split(one).fingerprint);
-    if (isValidRecord(one, nowMs, closed) && !records.has(name) && records.size < JOINED_RECORDS_MAX)
-      records.set(name, one);
+    const fits = records.size < JOINED_RECORDS_MAX && bytes + one.length <= JOINED_RECORDS_BYTES_MAX;
+    if (!fits || records.has(name) || !isValidRecord(one, nowMs, closed)) continue;
+    records.set(name, one);
+    bytes += one.length;
   }
   const all = [...records.values()];
   if (all.length <= 1) return all.at(0);

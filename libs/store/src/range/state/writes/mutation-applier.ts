@@ -9,7 +9,7 @@ import type { MutationSink } from './mutation-sink.ts';
 import { type MutationOutcome, refused } from './outcome.ts';
 import { atRevision } from './planned-write.ts';
 import { checkedInterval, comparesRows, withRowsCompared } from './row-checks.ts';
-import { hasSucceeded, readUnit, type AtomicMutation, usesKeys } from './atomic-mutation.ts';
+import { findResult, hasSucceeded, readUnit, type AtomicMutation, usesKeys } from './atomic-mutation.ts';
 import { restoreRows } from '../restore/restore-steps.ts';
 import { RestoredRows } from '../restore/restored-rows.ts';
 import { GroupDecision } from '../transactions/group-decision.ts';
@@ -207,7 +207,8 @@ export class MutationApplier {
     overlay: CommandOverlay,
     sink: MutationSink | undefined,
   ): void {
-    if (unit.idempotencyKey !== undefined)
+    const isRecorded = findResult(unit) === undefined || toResolution(unit, outcome) === Resolution.success;
+    if (unit.idempotencyKey !== undefined && isRecorded)
       this.#state.getOutcomes(overlay).add(unit, unit.idempotencyKey, outcome, this.#state.rows);
     this.#answer(unit, outcome, sink);
   }

@@ -2,11 +2,11 @@ import { BytesMap, EMPTY_BYTES, equalBytes } from '@holdfast/io';
 import type { TouchedKey } from '@holdfast/wire';
 import { DATA_KEY_PREFIX_BYTES, decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
 import { readDeleteEnd, MutationKind } from '../../../log/commands/command.ts';
-import type { AtomicMutation } from './atomic-mutation.ts';
+import { type AtomicMutation, findResult } from './atomic-mutation.ts';
 
 /**
  * All keys of a mutation without duplicates, beginning with the one that determined its range. For a deletion: its
- * interval.
+ * interval. For a transaction with a result: only the key of that step.
  */
 export function touchedKeys({
   kind,
@@ -23,6 +23,8 @@ export function touchedKeys({
     return [{ ...touched(key), endKey }];
   }
   if (kind !== MutationKind.transaction) return [touched(success[0].key)];
+  const result = findResult({ success });
+  if (result !== undefined) return [touched(result.key)];
   const keys = new BytesMap<Uint8Array>();
   for (const list of [checks, success, failure, votes?.keys ?? []]) {
     for (const { key } of list) keys.set(key, key);

@@ -1,7 +1,7 @@
 import { compareBytes, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
 import { readRestoreEpoch, RestoreFlag } from '@holdfast/wire';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
-import { readDeleteEnd, MutationKind } from '../../../log/commands/command.ts';
+import { isChange, readDeleteEnd, MutationKind } from '../../../log/commands/command.ts';
 import { keyAtRevision } from './planned-write.ts';
 import { type AtomicMutation, usesKeys } from './atomic-mutation.ts';
 import { usedKeys } from '../transactions/used-keys.ts';
@@ -117,7 +117,7 @@ export class WriteRules {
     const fences = this.#descriptor?.fences;
     if (fences === undefined) return false;
     return [...success, ...failure].some(
-      ({ kind, key }) => kind !== MutationKind.get && isFenced(fences, decodeKeyspaceId(key)),
+      ({ kind, key }) => isChange(kind) && isFenced(fences, decodeKeyspaceId(key)),
     );
   }
 

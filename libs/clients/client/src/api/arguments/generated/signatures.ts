@@ -424,7 +424,7 @@ const RequestedStep_2f81 = is.object({
   contentType: is.byteArray,
   key: is.byteArray,
   keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
-  kind: is.oneOf(1, 2, 24, 25, 26, 27, 28, 3, 6),
+  kind: is.oneOf(1, 2, 24, 25, 26, 27, 28, 29, 3, 6),
   lease: REFINED['RequestedStep.lease'],
   needsQuota: is.boolean,
   patchFlags: REFINED['RequestedStep.patchFlags'],

@@ -62,7 +62,7 @@ export const ERRORS = {
     false,
     'not_applied',
     'Batch too large',
-    'A batch has at most 4,096 operations and fits into one frame of 16 MiB. A transaction has a request and a response of at most 8 MiB each, claims at most 256 unique values, and causes at most 2^27 steps of work in the indexes of a range.',
+    'A batch has at most 4,096 operations and fits into one frame of 16 MiB. A transaction has a request and a response of at most 8 MiB each, claims at most 21,000 unique values, and causes at most 2^28 steps of work in the indexes of a range.',
   ),
   HF_KEYSPACE_INVALID: define(
     106,

@@ -204,6 +204,8 @@ export {
   type StepResult,
   allSteps,
   hasSmallOutcome,
+  isLargeTransaction,
+  LARGE_TRANSACTION_RULE,
   findEndKey,
   findRetryOf,
   countStatementReads,

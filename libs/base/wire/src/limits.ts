@@ -18,13 +18,19 @@ export const VALUE_BYTES_MAX = 1024 * 1024;
 /** The JSON Patch of a put, in bytes. It has room for the largest value, and for what a model says about that. */
 export const PATCHED_PUT_BYTES_MAX = 1536 * 1024;
 /** Steps of one transaction, checks included. */
-export const TRANSACTION_STEPS_MAX = 1100;
+export const TRANSACTION_STEPS_MAX = 21_000;
+/** The same until the upgrade from 0.1.0 is finalized. Background work keeps to it, so that it delays no request for long. */
+export const SMALL_TRANSACTION_STEPS_MAX = 1100;
+/** The first version of the protocol and of commands that has larger transactions. */
+export const LARGE_TRANSACTION_VERSION = 7;
 /** Longest time for which a leader reserves what a failed transaction has read, in milliseconds. */
 export const RESERVATION_MS = 2000;
 /** The steps of one transaction, and its response, in bytes. */
 export const TRANSACTION_BYTES_MAX = 8 * 1024 * 1024;
 /** The keys of one transaction together, in bytes. A node compares and hashes each of them many times, in one piece of work. */
-export const TRANSACTION_KEY_BYTES_MAX = 512 * 1024;
+export const TRANSACTION_KEY_BYTES_MAX = 2 * 1024 * 1024;
+/** The keys of a transaction together until the upgrade from 0.1.0 is finalized, and in background work, in bytes. */
+export const SMALL_TRANSACTION_KEY_BYTES_MAX = 512 * 1024;
 /** Rows of a backup in one request, in bytes. Nodes can write them as a table of their own. */
 export const RESTORED_ROWS_BYTES_TARGET = 6 * 1024 * 1024;
 /** Most bytes of the rows in one request of a restore: the usual size and one more page of rows, or a page of records. */

@@ -34,7 +34,12 @@ import { isKeyOfNextRevision } from './revision-key.ts';
 import { readSeenMatches, TRANSACTION_READS_MAX } from './seen-matches.ts';
 import { isStatementStep } from './statement-step.ts';
 import { readSeenRows, SEEN_ROWS_MAX } from './seen-rows.ts';
-import { KEY_BYTES_MAX, TRANSACTION_STEPS_MAX } from './limits.ts';
+import {
+  KEY_BYTES_MAX,
+  SMALL_TRANSACTION_KEY_BYTES_MAX,
+  SMALL_TRANSACTION_STEPS_MAX,
+  TRANSACTION_STEPS_MAX,
+} from './limits.ts';
 import { assertU53, putU53 } from './u53.ts';
 import { FINGERPRINT_BYTES } from './fingerprint.ts';
 
@@ -73,6 +78,20 @@ export function allSteps<Step>({
 }: Readonly<Record<'success' | 'failure', readonly Step[]>>): readonly Step[] {
   return failure.length === 0 ? success : success.concat(failure);
 }
+
+/** Whether a transaction needs `LARGE_TRANSACTION_VERSION`. */
+export function isLargeTransaction(
+  transaction: Readonly<Record<keyof Transaction, readonly Pick<CheckStep, 'key'>[]>>,
+): boolean {
+  const all = transaction.checks.concat(allSteps(transaction));
+  return (
+    all.length > SMALL_TRANSACTION_STEPS_MAX ||
+    all.reduce((sum, { key }) => sum + key.length, 0) > SMALL_TRANSACTION_KEY_BYTES_MAX
+  );
+}
+
+/** The detail of `HF_BATCH_TOO_LARGE` for such a transaction before that version. */
+export const LARGE_TRANSACTION_RULE = `a transaction of more than ${SMALL_TRANSACTION_STEPS_MAX} checks and steps, or ${SMALL_TRANSACTION_KEY_BYTES_MAX} bytes of keys, needs format 7: finalize the upgrade of the cluster`;
 
 /** Whether a transaction has a patch, a condition on fields or a required check. */
 function usesDocuments({ checks, success, failure }: Transaction): boolean {

@@ -10,7 +10,7 @@ import {
   OpKind,
   PatchFlag,
   StepKind,
-  TRANSACTION_STEPS_MAX,
+  SMALL_TRANSACTION_STEPS_MAX,
   wallMsOfRevision,
 } from '@holdfast/wire';
 import type { RateLimitRequest, RateLimitResult, WriteOptions } from './coordination.ts';
@@ -117,7 +117,7 @@ export class RateLimits {
   async reset(name: Named, call: Call): Promise<void> {
     const prefix = await this.#find(name, call);
     for (let isComplete = false; !isComplete;) {
-      const page = await call.scan(prefix, { rowsMax: TRANSACTION_STEPS_MAX, keysOnly: true });
+      const page = await call.scan(prefix, { rowsMax: SMALL_TRANSACTION_STEPS_MAX, keysOnly: true });
       if (page.rows.length > 0)
         await call.commit(page.rows.reduce((draft, row) => draft.delete(row), new Draft()));
       ({ isComplete } = page);

@@ -28,6 +28,7 @@ import { readConfRevision } from './state/conf-revision.ts';
 import { type DescriptorEffect, effectOf } from './state/described-by.ts';
 import type { RangeDescriptor } from './state/descriptor.ts';
 import type { FailedEntries } from './failed-entries.ts';
+import { mayChange } from './changed-keys.ts';
 import { HeldOutcomes } from './held-outcomes.ts';
 import type { CommittedProposal, Proposals } from './proposals.ts';
 import type { Reads } from './reads.ts';
@@ -40,6 +41,8 @@ import type { LayoutListener, TurnOutput } from './turn-output.ts';
  */
 const TURN_ENTRIES_MAX = 256;
 const TURN_BYTES_MAX = 256 * 1024;
+/** Most committed entries that a get overtakes. */
+const OVERTAKEN_ENTRIES_MAX = 256;
 /** Tables of restored rows that are written ahead. */
 const ROWS_EXPECTED_MAX = 4;
 
@@ -55,7 +58,7 @@ export interface ApplierParts {
   readonly failedEntries: FailedEntries;
   readonly stateMachine: StateMachine;
   readonly proposals: Proposals;
-  readonly reads: Pick<Reads, 'serve'>;
+  readonly reads: Pick<Reads, 'serve' | 'overtake'>;
   readonly descriptor: RangeDescriptor;
   readonly applied: AppliedMark;
   readonly clock: HybridClock;
@@ -74,7 +77,7 @@ export class Applier {
   readonly #raft: ApplierParts['raft'];
   readonly #stateMachine: StateMachine;
   readonly #proposals: Proposals;
-  readonly #reads: Pick<Reads, 'serve'>;
+  readonly #reads: Pick<Reads, 'serve' | 'overtake'>;
   readonly #clock: HybridClock;
   readonly #observer: NodeObserver;
   readonly #layout: LayoutListener;
@@ -459,7 +462,20 @@ export class Applier {
 
   /** Reads of a frozen range wait: its neighbour may have taken it over, and have accepted writes. */
   #serveReads(): void {
-    if (this.#descriptor.frozen === undefined) this.#reads.serve(this.#applied.index);
+    if (this.#descriptor.frozen !== undefined) return;
+    this.#reads.serve(this.#applied.index);
+    const isHealthy = !this.#stuck && !this.#held && !this.isSuperseded && this.#incoming === undefined;
+    if (this.#applying && isHealthy) this.#reads.overtake((keys, index) => this.#areUnchanged(keys, index));
+  }
+
+  /** Whether no entry up to `index` that is still to be applied concerns these keys. A large transaction takes many turns. */
+  #areUnchanged(keys: readonly Uint8Array[], index: number): boolean {
+    const count = index - this.#applied.index;
+    if (count > OVERTAKEN_ENTRIES_MAX || this.#toApply[count - 1]?.index !== index) return false;
+    // The current entry can have raised the offer of a lock already.
+    if (keys.some((key) => this.locks.held.findWriter(key) !== undefined)) return false;
+    const nowMs = this.#clock.time.nowMs();
+    return !this.#toApply.slice(0, count).some((entry) => mayChange(entry, keys, nowMs));
   }
 
   /** During a restore, the tables of later entries are written while the current one is installed. */

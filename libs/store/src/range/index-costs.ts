@@ -39,8 +39,8 @@ import { ELEMENT_STEPS, entrySteps, finish, rowSteps, type Work } from './state/
 import { isMaintained, type RangeIndex } from './state/indexes/range-index.ts';
 import { readDocument } from './state/indexes/row-entries.ts';
 
-/** Most steps of work in the indexes of one range for a transaction that writes more than one row: about a second. */
-export const TRANSACTION_INDEX_STEPS_MAX = 2 ** 27;
+/** Most steps of work in the indexes of one range for a transaction that writes more than one row: one to two seconds. */
+export const TRANSACTION_INDEX_STEPS_MAX = 2 ** 28;
 
 /** A unique index computes the values of a row when the write is proposed, checked and applied. */
 const UNIQUE_PASSES = 3;
@@ -159,7 +159,7 @@ export class IndexCosts {
     let steps = 0;
     /** The documents of earlier writes, which later patches change. */
     const written = writes.length > 1 ? new BytesMap<Pick<RowWrite, 'value'>>() : undefined;
-    const budget = createDocumentBudget('patching');
+    const budget = createDocumentBudget('patching', writes.length);
     let statements: StatementPatcher | undefined;
     for (const { key, value: given, patchFlags, lease } of writes) {
       if (!this.concerns(key)) continue;

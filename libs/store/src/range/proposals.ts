@@ -2,6 +2,7 @@ import { assert, type NodeId, TransientMap } from '@holdfast/io';
 import type { Entry } from '@holdfast/raft';
 import type { ErrorCode } from '@holdfast/wire';
 import type { CommandBuilder } from '../log/commands/command-builder.ts';
+import { countRevisions } from '../log/commands/command.ts';
 import { COMMAND_VERSION_MAX, type CommandVersion } from '../base/format-version.ts';
 import type { CommandBuilders } from '../log/commands/command-builders.ts';
 import type { MutationOutcome } from './state/writes/outcome.ts';
@@ -200,7 +201,9 @@ export class Proposals {
         new Proposal(0, waiters, requestOps).fail('unwanted');
         continue;
       }
-      const result = propose(builder.finish(stamp(waiters.length, builder.restoresRows), timeMs));
+      const result = propose(
+        builder.finish(stamp(countRevisions(waiters.length), builder.restoresRows), timeMs),
+      );
       this.#builders.giveBack(builder);
       if (result.accepted) {
         const rivals = this.#inLog.get(result.index) ?? [];

@@ -9,6 +9,8 @@ export type ReadFailure = 'not-leader' | 'moved' | 'stopped';
 export interface RangeReadWaiter {
   /** Besides, this index must be applied; 0 = none. */
   readonly minIndex: number;
+  /** The tree keys, if it only gets their latest values. It then need not wait for entries that change none of them. */
+  listKeys?(): readonly Uint8Array[] | undefined;
   /** A majority has confirmed the leader, and the state machine is still behind. */
   confirmed?(): void;
   /** The state machine now includes every write that was complete when the read was requested. */
@@ -94,6 +96,20 @@ export class Reads {
     this.#confirmed = waiting;
     for (const round of waiting) for (const waiter of round.waiters) waiter.confirmed?.();
     for (const round of ready) for (const waiter of round.waiters) waiter.readable();
+  }
+
+  /** Completes the reads of keys that are the same in the applied state as at the index of their round. */
+  overtake(isUnchanged: (keys: readonly Uint8Array[], index: number) => boolean): void {
+    const ready: RangeReadWaiter[] = [];
+    this.#confirmed = this.#confirmed.flatMap(({ index, waiters }) => {
+      const left: RangeReadWaiter[] = [];
+      for (const waiter of waiters) {
+        const keys = waiter.listKeys?.();
+        (keys !== undefined && isUnchanged(keys, index) ? ready : left).push(waiter);
+      }
+      return left.length === 0 ? [] : { index, waiters: left };
+    });
+    for (const waiter of ready) waiter.readable();
   }
 
   failAll(failure: ReadFailure): void {

@@ -22,6 +22,7 @@ import type { ExpiryBound } from './state/expiry-bound.ts';
 import type { LogLimits } from './log-limits.ts';
 import { Proposals, type ProposeResult, type WriteWaiter } from './proposals.ts';
 import { type RangeReadWaiter, Reads } from './reads.ts';
+import { Reservations } from './reservations.ts';
 import { SleepPolicy } from './sleep-policy.ts';
 import type { StateMachine } from './state/state-machine.ts';
 import type { LayoutListener, TurnOutput } from './turn-output.ts';
@@ -43,6 +44,7 @@ export class Replica {
   readonly raft: Raft;
   readonly log: GroupLog;
   readonly proposals: Proposals;
+  readonly reservations = new Reservations();
   readonly applier: Applier;
   readonly admission: IndexAdmission;
   readonly load: RangeLoad;
@@ -340,6 +342,12 @@ export class Replica {
     if (raft.owesCommit) out.commitUnannounced(this);
   }
 
+  /** This node does not lead the range: every request that waits for a lock or a reservation checks again. */
+  #restartWaits(): void {
+    this.locks.restart();
+    this.reservations.clear();
+  }
+
   /** The node log has synced `ready`: Raft can count it, and its messages can be sent. */
   persisted(ready: Ready, out: TurnOutput<Replica>): void {
     if (ready.snapshot !== undefined) this.log.resetTo(ready.snapshot.index, ready.snapshot.term);
@@ -356,7 +364,7 @@ export class Replica {
     this.admission.applied(this.applier.applied.index);
     if (this.applier.failure === undefined) return;
     this.stop();
-    this.locks.restart();
+    this.#restartWaits();
     this.locks.resume();
   }
 
@@ -396,7 +404,7 @@ export class Replica {
     this.admission.applied(this.applier.applied.index);
     this.proposals.end();
     this.#reads.failAll('moved');
-    this.locks.restart();
+    this.#restartWaits();
     this.locks.resume();
   }
 
@@ -438,7 +446,7 @@ export class Replica {
       this.#layout.changed(false);
       this.#observer.role?.(this.id, ready.softState.role, this.raft.term, ready.softState.leader);
       // Waiting writes can go to the new leader.
-      if (!this.raft.isLeader) this.locks.restart();
+      if (!this.raft.isLeader) this.#restartWaits();
     }
     for (const message of ready.messages) out.send(message);
     for (const entry of ready.committed) this.applier.add(entry);

@@ -113,17 +113,17 @@ it('refuses a transaction whose keys are too long together, and commits one at t
     const keys = Array.from({ length: count }, (_, i) => `a${i}`.padEnd(4096, 'k'));
     return cluster.settle(keys.reduce((all, key) => all.set(key, {}), rows.atomic()).commit());
   };
-  await expect(commit(129)).rejects.toMatchObject({ code: 'HF_BATCH_TOO_LARGE', outcome: 'not_applied' });
-  await commit(128);
-  expect(await cluster.settle(rows.deleteRange({ prefix: 'a' }))).toBe(128);
+  await expect(commit(513)).rejects.toMatchObject({ code: 'HF_BATCH_TOO_LARGE', outcome: 'not_applied' });
+  await commit(512);
+  expect(await cluster.settle(rows.deleteRange({ prefix: 'a' }))).toBe(512);
 });
 
 describe('a transaction with too much work in indexes', () => {
-  const keys = Array.from({ length: 70 }, (_, i) => longKey(i));
+  const keys = Array.from({ length: 140 }, (_, i) => longKey(i));
   const REFUSED = {
     code: 'HF_BATCH_TOO_LARGE',
     outcome: 'not_applied',
-    detail: expect.stringContaining('134217728 steps of work in indexes') as string,
+    detail: expect.stringContaining('268435456 steps of work in indexes') as string,
   };
 
   it('is refused, and writes none of its rows', async () => {

@@ -245,7 +245,7 @@ export const LIMIT_CASES: Readonly<Record<string, LimitCase>> = {
       await nearEdge(compound, (size) => keys.set(keyOf(1, key), { object: [pad('', size)] }));
       await edge(claims, (size) => {
         const atomic = keys.atomic();
-        for (let i = 0; i < size; i++) atomic.set(keyOf(i, 1000), { object: i });
+        for (let i = 0; i < size; i++) atomic.set(keyOf(i, 90), { object: i });
         return atomic.commit();
       });
     },

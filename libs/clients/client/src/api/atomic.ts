@@ -108,7 +108,7 @@ class StepList {
  * ```
  *
  * Checks apply to the state before the transaction; each step sees the writes of earlier steps. A transaction has at
- * most 1,100 checks and steps, and its request and its response have at most 8 MiB each. It can be committed once.
+ * most 21,000 checks and steps, and its request and its response have at most 8 MiB each. It can be committed once.
  */
 export class Atomic<T> {
   static {

@@ -1,5 +1,5 @@
 import { findJsonProblem, skipSpace, skipValue } from '@holdfast/json';
-import { HoldfastError, isPatchedPut, PatchFlag } from '@holdfast/wire';
+import { HoldfastError, isPatchedPut, PatchFlag, SMALL_TRANSACTION_STEPS_MAX } from '@holdfast/wire';
 import { WorkBudget } from '../value/work-budget.ts';
 import { applyAssignment, applyOperation, type FindPrecision } from './json-patch.ts';
 import { parseJsonPatch } from './json-patch-parser.ts';
@@ -15,6 +15,8 @@ import { PatchError } from './patch-error.ts';
  * Patch needs one to three steps for each byte of the document, and storing the result needs 12.
  */
 export const DOCUMENT_STEPS_MAX = 2 ** 26;
+/** The same for a list of more than 1,100 steps. With more, its changes might not fit into one frame of a watch. */
+export const LARGE_DOCUMENT_STEPS_MAX = 5 * 2 ** 24;
 /** Steps for each byte that a patch stores. They also limit the patched documents of a transaction to about 5 MiB. */
 export const STORED_BYTE_STEPS = 12;
 /** Steps to check and parse one byte of a patch. */
@@ -23,9 +25,12 @@ const PATCH_BYTE_STEPS = 4;
 /** The version of commands that has added the operation `assign`, and puts with a patch. */
 export const ASSIGN_VERSION = 7;
 
-/** The budget for the patches of a transaction, or for its conditions on fields. */
-export function createDocumentBudget(subject: string): WorkBudget {
-  return new WorkBudget(subject, DOCUMENT_STEPS_MAX);
+/** The budget for the patches of a transaction, or for its conditions on fields. @param count of those steps or checks */
+export function createDocumentBudget(subject: string, count = 1): WorkBudget {
+  return new WorkBudget(
+    subject,
+    count > SMALL_TRANSACTION_STEPS_MAX ? LARGE_DOCUMENT_STEPS_MAX : DOCUMENT_STEPS_MAX,
+  );
 }
 
 /**

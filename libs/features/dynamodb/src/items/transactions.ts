@@ -1,7 +1,7 @@
 /** `TransactWriteItems` and `TransactGetItems`, each one transaction of the store. Conflicts are resolved here, since no SDK retries them. */
 import { hash } from 'node:crypto';
 import { computeFingerprint } from '@holdfast/transport';
-import { hasCode, OpKind, TRANSACTION_BYTES_MAX, TRANSACTION_KEY_BYTES_MAX } from '@holdfast/wire';
+import { hasCode, OpKind, TRANSACTION_BYTES_MAX, SMALL_TRANSACTION_KEY_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
 import { DynamoDbError, invalid } from '../errors.ts';
 import { EvaluationBudget } from '../expressions/expression.ts';
@@ -20,7 +20,7 @@ import type { Decision, WriteQueue } from './write-queue.ts';
 /** A `ClientRequestToken` names the same request for so long, in milliseconds. */
 const TOKEN_WINDOW_MS = 10 * 60 * 1000;
 /** What the documents of a transaction may have beside its keys and the heads of its steps, in bytes. */
-const DOCUMENT_BYTES = TRANSACTION_BYTES_MAX - 2 * TRANSACTION_KEY_BYTES_MAX;
+const DOCUMENT_BYTES = TRANSACTION_BYTES_MAX - 2 * SMALL_TRANSACTION_KEY_BYTES_MAX;
 const KERNELS = { sha256: (bytes: Uint8Array) => hash('sha256', bytes, 'buffer') };
 
 const actionShape = z.object({

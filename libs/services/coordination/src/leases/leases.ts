@@ -3,8 +3,8 @@ import { encodeFieldCondition } from '@holdfast/query';
 import {
   HoldfastError,
   PatchFlag,
-  TRANSACTION_KEY_BYTES_MAX,
-  TRANSACTION_STEPS_MAX,
+  SMALL_TRANSACTION_KEY_BYTES_MAX,
+  SMALL_TRANSACTION_STEPS_MAX,
   wallMsOfRevision,
 } from '@holdfast/wire';
 import type { LeaseGrant, LeaseInfo, RevokeOptions, WriteOptions } from '../coordination.ts';
@@ -41,8 +41,8 @@ import {
 } from './lease-rows.ts';
 
 /** Concurrent writes can exceed the limits of a lease, but not these: its end must fit into one transaction. */
-const ENTRIES_MAX = TRANSACTION_STEPS_MAX - SHARDS - 10;
-const BYTES_MAX = (LEASE_KEY_BYTES_MAX + TRANSACTION_KEY_BYTES_MAX) / 2;
+const ENTRIES_MAX = SMALL_TRANSACTION_STEPS_MAX - SHARDS - 10;
+const BYTES_MAX = (LEASE_KEY_BYTES_MAX + SMALL_TRANSACTION_KEY_BYTES_MAX) / 2;
 
 /** @throws HoldfastError `HF_BAD_REQUEST` */
 export function checkTtl(ttlMs: number): void {

@@ -1,6 +1,6 @@
 /** The work that makes messages ready. Receivers do it before they look for messages, so a queue needs no process of its own. */
 import { assert } from '@holdfast/io';
-import { TRANSACTION_STEPS_MAX, wallMsOfRevision } from '@holdfast/wire';
+import { SMALL_TRANSACTION_STEPS_MAX, wallMsOfRevision } from '@holdfast/wire';
 import type { Call, Row, Rows } from '../rows/call.ts';
 import { Draft } from '../rows/draft.ts';
 import { hashName } from '../rows/keys.ts';
@@ -18,7 +18,7 @@ import { QueueWriter } from './queue-writer.ts';
 /** Inbox entries or timers in one transaction. A row of the inbox can add as many again. */
 const BATCH_MAX = 100;
 /** The maximum number of steps of a batch, which leaves room for the last entry and for the shared rows. */
-const STEPS_MAX = TRANSACTION_STEPS_MAX - 30;
+const STEPS_MAX = SMALL_TRANSACTION_STEPS_MAX - 30;
 /** The limit for the bodies of a batch, in characters. The last row can exceed it. */
 const BATCH_CHARS = 128 * 1024;
 

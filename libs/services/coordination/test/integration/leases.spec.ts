@@ -123,12 +123,12 @@ describe('a lease', () => {
           await db.indexes.create('default', `by${i}`, [`field${i}`], { unique: true });
         await world.sleep(2000);
         const lease = await db.lease({ ttlMs: 60_000 });
-        for (let i = 0; i < 4; i++) await keys.set(`${i}`, { text: 'x'.repeat(1_000_000) }, { lease });
+        for (let i = 0; i < 6; i++) await keys.set(`${i}`, { text: 'x'.repeat(1_000_000) }, { lease });
         const { revision } = await db.coordination.revokeLease(lease.id);
         const deletions: number[] = [];
         for await (const event of keys.watch({ from: revision }))
-          if (deletions.push(event.revision) === 4) break;
-        expect(new Set(deletions).size).toBe(4);
+          if (deletions.push(event.revision) === 6) break;
+        expect(new Set(deletions).size).toBe(6);
         expect(await keys.count()).toBe(0);
       }),
   );

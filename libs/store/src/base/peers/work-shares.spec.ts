@@ -53,6 +53,12 @@ describe('work that a node has no capacity for', () => {
     expect(shares.waiting).toBe(0);
   });
 
+  it('begins beside one operation that exceeds the limit by itself', () => {
+    add('own', 16 * WORK_BYTES_MAX);
+    add('own', 100);
+    expect(begun).toHaveLength(2);
+  });
+
   it('begins in place of what waits for other nodes', () => {
     add('stuck', WORK_BYTES_MAX);
     add('stuck', 100);

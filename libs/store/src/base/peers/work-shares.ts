@@ -7,6 +7,8 @@ export const WORK_BYTES_MAX = 512 * 1024;
 export const SHARE_BYTES_MIN = 32 * 1024;
 /** Fixed cost of an operation in addition to its bytes. */
 const OPERATION_BYTES = 256;
+/** What one operation above that maximum counts as while it is in progress, so that it leaves room for small requests. */
+const OVERSIZED_BYTES = (3 / 4) * WORK_BYTES_MAX;
 
 /** A tenant is paused when its pauses add up to more than this, in milliseconds. Paused work can only resume with a tick. */
 const PAUSE_MS_MIN = TICK_MS;
@@ -146,10 +148,11 @@ export class WorkShares<W extends Work> {
   #start(share: Share, work: W): void {
     // With fractions, the sums would not return to exactly 0.
     const cost = work.bytes + work.operations * (OPERATION_BYTES + Math.ceil(share.answerBytes));
-    work.cost = cost;
+    const isOversized = work.operations === 1 && work.bytes > WORK_BYTES_MAX;
+    work.cost = isOversized ? cost - work.bytes + OVERSIZED_BYTES : cost;
     work.begun = true;
-    share.underWay += cost;
-    this.#underWay += cost;
+    share.underWay += work.cost;
+    this.#underWay += work.cost;
     this.#level = Math.max(this.#level, share.had);
     share.had = this.#level + cost;
     const pauseMs = this.#host.computePauseMs(work);

@@ -19,13 +19,15 @@ import { foreseeClaims, type ForeseenClaims, isUnchangedSince } from '../unique/
 import { Coordination, type Errand } from './coordination.ts';
 import { type Attempt, type DividedMember, type GroupPart, listGroupParts, type Member } from './group.ts';
 import { encodeMemberParts } from './member-parts.ts';
-import { collectUsedKeys, findFirstOfIntervals } from './partition.ts';
+import { collectUsedKeys, countOps, findFirstOfIntervals } from './partition.ts';
 import type { RangeAnswer } from './range-rpc.ts';
 import { resolveMessage } from './resolve-message.ts';
 import { tally } from './tally.ts';
 import {
   addOwnPart,
   countOwnOps,
+  ENTRY_BYTES_MAX,
+  measureOwnPart,
   type OwnPart,
   PASSING,
   RETRY_MS,
@@ -34,6 +36,8 @@ import {
 
 /** Longest time for which an attempt keeps locks without progress, in milliseconds. Its whole duration grows with its ranges. */
 const HOLD_MS_MAX = 2000;
+/** That time for each check and step, if this makes it longer, in milliseconds. */
+const HOLD_MS_PER_STEP = 0.25;
 
 /** Refusals after which the keys can be locked all the same. */
 const UNCERTAIN: ReadonlySet<ErrorCode> = new Set(['HF_CONNECTION_LOST', 'HF_UNAVAILABLE', 'HF_TIMEOUT']);
@@ -127,7 +131,9 @@ export class GroupAttempt implements Attempt {
   }
 
   tick(nowMs: number): void {
-    if (nowMs - this.#progressedAtMs > HOLD_MS_MAX) this.#abort(undefined, RETRY_MS);
+    const steps = countOps(this.#first.request.transaction);
+    if (nowMs - this.#progressedAtMs > Math.max(HOLD_MS_MAX, HOLD_MS_PER_STEP * steps))
+      this.#abort(undefined, RETRY_MS);
   }
 
   /** An older transaction waits for a lock of this attempt. One that has all its locks ends soon anyway. */
@@ -254,8 +260,10 @@ export class GroupAttempt implements Attempt {
       return;
     }
 
-    this.#phase = 'deciding';
     const parts = this.#members.map((_, position) => this.#toOwnPart(position));
+    // Groups of several members are much smaller.
+    if (measureOwnPart(parts[0]) > ENTRY_BYTES_MAX) return this.#claimFailed('HF_BATCH_TOO_LARGE');
+    this.#phase = 'deciding';
     const outcomes: MutationOutcome[] = [];
     const settled = (outcome: MutationOutcome): void => {
       if (outcomes.push(outcome) === parts.length) this.#decided(outcomes, used);

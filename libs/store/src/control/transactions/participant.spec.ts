@@ -6,6 +6,8 @@ import { dataKey, decodeKeyspaceId } from '../../base/tree-keys.ts';
 import { Resolution } from '../../log/commands/command.ts';
 import { encodeMemberParts } from './member-parts.ts';
 import { Participant } from './participant.ts';
+import { COMMAND_VERSION_MAX } from '../../base/format-version.ts';
+import { Reservations } from '../../range/reservations.ts';
 import { RangeLocks } from '../../range/state/transactions/range-locks.ts';
 
 const ID = new Uint8Array(16).fill(1);
@@ -15,6 +17,8 @@ class LedRange {
   readonly id: RangeId;
   readonly isLeader = true;
   readonly locks = new RangeLocks();
+  readonly reservations = new Reservations();
+  readonly proposals = { version: COMMAND_VERSION_MAX };
   readonly load = { samples: undefined };
   readonly descriptor = { end: dataKey(1000, utf8('')), indexes: [] };
   /** Number of commands that it was asked to propose. */

@@ -2,6 +2,7 @@ import { briefBytes, concatBytes, EMPTY_BYTES, keyText } from '@holdfast/io';
 import {
   EMPTY_TRANSACTION_MESSAGE,
   allSteps,
+  LARGE_TRANSACTION_VERSION,
   type TransactionMessage,
   TransactionMessageKind,
   wallMsOfRevision,
@@ -34,6 +35,8 @@ import {
   type Reply,
 } from './range-rpc.ts';
 import type { RangeLocator } from './range-locator.ts';
+import { isLargeRequest } from './large-requests.ts';
+import { ENTRY_BYTES_MAX } from './transaction-request.ts';
 import { decodeMemberParts, joinMemberParts, type MemberPart } from './member-parts.ts';
 import { FieldReader } from '../../range/state/transactions/fields.ts';
 import {
@@ -226,6 +229,8 @@ export class Participant {
     const transaction = joinMemberParts(members);
     const replica = this.#locator.locate(request.key)?.replica;
     if (replica?.isLeader !== true) return reply(refusal('HF_NOT_LEADER'));
+    if (replica.proposals.version < LARGE_TRANSACTION_VERSION && isLargeRequest(request))
+      return reply(refusal('HF_BATCH_TOO_LARGE'));
     if (!isAdmitted) replica.load.samples?.countPart(transaction);
     if (!this.#diskSpace.admits(replica, transaction, true)) return reply(refusal('HF_DISK_FULL'));
     if (this.#context.tree.writable() !== undefined) return reply(refusal('HF_OVERLOADED'));
@@ -241,7 +246,7 @@ export class Participant {
     const used = collectUsedKeys(part);
     const isClaim = request.kind === TransactionMessageKind.claim;
     // Its group would keep the reserving transaction waiting in the range that decides both, so it is attempted again later.
-    if (locks.reservations.delays({ keys: used.writes, beganAt: priority.beganAt, endsAtMs }))
+    if (replica.reservations.delays({ keys: used.writes, beganAt: priority.beganAt, endsAtMs }))
       return reply(refusal('HF_OVERLOADED'));
     const holder = locks.findBlocker(used, isWide(call));
     if (holder !== undefined) return this.#wait(call, replica, used, toBlocking(locks, holder));
@@ -427,7 +432,10 @@ class PartWaiter implements WriteWaiter {
   }
 
   settled(_op: number, { verdict, revision, payload }: MutationOutcome): void {
-    if (verdict === 'applied') this.#reply({ refusal: undefined, revision, resolution: 0, content: payload });
+    // Its locks end when the range inquires about them.
+    if (payload.length > ENTRY_BYTES_MAX) this.#reply(refusal('HF_BATCH_TOO_LARGE'));
+    else if (verdict === 'applied')
+      this.#reply({ refusal: undefined, revision, resolution: 0, content: payload });
     else this.#reply({ ...refusal(VERDICT_CODE[verdict]), content: payload });
   }
 

@@ -26,6 +26,7 @@ class Caller {
     decoder.accept(2 ** 20, PROTOCOL_VERSION_MAX);
     const peers = {
       connected: () => true,
+      getProtocol: () => PROTOCOL_VERSION_MAX,
       sendFrame: (_: NodeId, encode: (version: number) => Uint8Array) => {
         decoder.push(encode(PROTOCOL_VERSION_MAX), (frame) => this.sent.push({ ...frame }));
         return true;

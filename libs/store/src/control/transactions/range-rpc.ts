@@ -5,6 +5,7 @@ import {
   type ErrorCode,
   type Frame,
   FrameType,
+  LARGE_TRANSACTION_VERSION,
   readTransactionMessage,
   type TransactionMessage,
   TransactionMessageKind,
@@ -12,6 +13,7 @@ import {
 import type { NodeContext } from '../../base/node-context.ts';
 import type { Service } from '../../base/service.ts';
 import type { Peers } from '../../base/peers/peers.ts';
+import { isLargeRequest } from './large-requests.ts';
 import type { LocatedRange, RangeLocator } from './range-locator.ts';
 
 /** A request to the leader of a range. */
@@ -54,7 +56,7 @@ export class RangeRpc implements Service {
     [FrameType.transactionMessage, (from: NodeId, frame: Frame) => this.#received(from, frame)],
   ] as const;
   readonly #context: Pick<NodeContext, 'kernels' | 'clock' | 'random' | 'self'>;
-  readonly #peers: Pick<Peers, 'sendFrame' | 'connected' | 'roundTripMs'>;
+  readonly #peers: Pick<Peers, 'sendFrame' | 'connected' | 'roundTripMs' | 'getProtocol'>;
   readonly #locator: RangeLocator;
   readonly #handler: RangeHandler;
   readonly #pending = new TransientMap<number, PendingCall>();
@@ -62,7 +64,7 @@ export class RangeRpc implements Service {
 
   constructor(
     context: Pick<NodeContext, 'kernels' | 'clock' | 'random' | 'self'>,
-    peers: Pick<Peers, 'sendFrame' | 'connected' | 'roundTripMs'>,
+    peers: Pick<Peers, 'sendFrame' | 'connected' | 'roundTripMs' | 'getProtocol'>,
     locator: RangeLocator,
     handler: RangeHandler,
   ) {
@@ -106,6 +108,8 @@ export class RangeRpc implements Service {
   }
 
   #callPeer(peer: NodeId, request: RangeRequest, reply: Reply): void {
+    if (this.#peers.getProtocol(peer) < LARGE_TRANSACTION_VERSION && isLargeRequest(request))
+      return reply(refusal('HF_BATCH_TOO_LARGE'));
     this.#lastId = (this.#lastId + 1) % 2 ** 32;
     const id = this.#lastId;
     const endsAtMs = this.#context.clock.monotonicMs() + request.deadlineMs + GRACE_MS + this.callMs;

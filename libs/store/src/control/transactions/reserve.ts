@@ -54,7 +54,7 @@ export function receiveReservation(
 ): void {
   const replica = locator.locate(key)?.replica;
   if (replica?.isLeader !== true) return reply(refusal('HF_NOT_LEADER'));
-  const { reservations } = replica.locks;
+  const { reservations } = replica;
   const part = content.length === 0 ? undefined : partition(readTransaction(content), () => replica.id)?.[0];
   if (part === undefined) reservations.release(revision, key);
   else reservations.reserve(revision, collectUsedKeys(part), clock);

@@ -1,4 +1,4 @@
-import type { ErrorCode, Transaction } from '@holdfast/wire';
+import { allSteps, type ErrorCode, type Transaction } from '@holdfast/wire';
 import type { NodeContext } from '../../base/node-context.ts';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { MutationKind } from '../../log/commands/command.ts';
@@ -85,6 +85,26 @@ export interface OwnPart {
 export function countOwnOps({ request, own, votes }: OwnPart): number {
   const steps = request.single === undefined ? countOps(own.transaction) : 1;
   return Number(request.isNamed) + Number(votes !== undefined) + steps;
+}
+
+/** Most bytes of a vote, and of the entry that decides a transaction. Each has to fit into a frame. */
+export const ENTRY_BYTES_MAX: number = 15 * 1024 * 1024;
+
+/** Bytes that a step, a result, a key or a claim needs at most in an entry, besides its content. */
+const ITEM_BYTES = 48;
+
+/** An upper bound for the bytes that {@link addOwnPart} adds for a transaction. */
+export function measureOwnPart({ own: { transaction }, votes }: OwnPart): number {
+  let bytes = 0;
+  for (const { key, value } of transaction.checks) bytes += ITEM_BYTES + key.length + value.length;
+  for (const { key, contentType, value } of allSteps(transaction))
+    bytes += ITEM_BYTES + key.length + contentType.length + value.length;
+  if (votes === undefined) return bytes;
+  for (const { results } of [votes.success, votes.failure])
+    for (const { contentType, value } of results) bytes += ITEM_BYTES + contentType.length + value.length;
+  for (const { key } of votes.keys) bytes += ITEM_BYTES + key.length;
+  for (const { key, row } of votes.granted?.claims ?? []) bytes += ITEM_BYTES + key.length + row.length;
+  return bytes;
 }
 
 export function addOwnPart(

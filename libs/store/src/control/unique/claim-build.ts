@@ -13,7 +13,7 @@ import type { Replica } from '../../range/replica.ts';
 import type { Transactions } from '../transactions/transactions.ts';
 import { dataKey, decodeKeyspaceId, decodeUserKey } from '../../base/tree-keys.ts';
 import { type Claim, UNCLAIMABLE } from '../../range/state/unique/claim.ts';
-import { CLAIMS_MAX, type UniqueConflict } from './claim-locks.ts';
+import { SMALL_CLAIMS_MAX, type UniqueConflict } from './claim-locks.ts';
 import { mayHideUniqueValue } from '../../range/state/unique/opaque-rows.ts';
 import { UNPACED } from '../../range/state/indexes/paced-work.ts';
 import { UniqueRows } from '../../range/state/unique/unique-rows.ts';
@@ -114,7 +114,7 @@ export class ClaimBuild {
         if (
           count++ === STEP_ROWS_MAX ||
           work >= STEP_WORK_MAX ||
-          claims.length + UNIQUE_VALUES_MAX > CLAIMS_MAX
+          claims.length + UNIQUE_VALUES_MAX > SMALL_CLAIMS_MAX
         ) {
           end = decodeUserKey(cursor.key).slice();
           break;

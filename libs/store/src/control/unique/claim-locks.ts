@@ -1,4 +1,4 @@
-import { assert, type Clock, decodeUtf8, equalBytes, keyText, type RangeId } from '@holdfast/io';
+import { assert, BytesMap, type Clock, decodeUtf8, equalBytes, keyText, type RangeId } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import { EMPTY_TRANSACTION_MESSAGE, type ErrorCode, TransactionMessageKind } from '@holdfast/wire';
 import type { Replica } from '../../range/replica.ts';
@@ -23,7 +23,11 @@ import {
 import { lookUpClaims } from './claimed-values.ts';
 
 /** Most claims of one transaction. */
-export const CLAIMS_MAX = 256;
+export const CLAIMS_MAX = 21_000;
+/** Their keys and the keys of their rows together, in bytes. The entry that locks them has each up to three times. */
+export const CLAIM_BYTES_MAX = 4 * 1024 * 1024;
+/** Most claims of a step of an index build, and of one range until the upgrade from 0.1.0 is finalized. */
+export const SMALL_CLAIMS_MAX = 256;
 /** Most times that a claim is found void, and has another owner afterwards. */
 const OWNERS_MAX = 8;
 
@@ -94,17 +98,20 @@ export class ClaimLocks {
   async lock({ claimed, left }: ClaimChanges, isFirst: boolean): Promise<ClaimResult> {
     if (claimed.some(({ key }) => key.length === UNCLAIMABLE.length))
       return { kind: 'failed', code: 'HF_VALUE_NOT_INDEXABLE' };
-    if (claimed.length > CLAIMS_MAX) return { kind: 'failed', code: 'HF_BATCH_TOO_LARGE' };
+    const bytes = claimed.reduce((sum, { key, row }) => sum + key.length + row.length, 0);
+    if (claimed.length > CLAIMS_MAX || bytes > CLAIM_BYTES_MAX)
+      return { kind: 'failed', code: 'HF_BATCH_TOO_LARGE' };
     const twice = claimedTwice(claimed);
-    if (twice.length > 0) return this.#refuseTwice(twice);
-    const giving = new Map(left.map(({ key, row }) => [keyText(key), row]));
+    if (twice.length > 0) return this.#refuseTwice(twice.slice(0, SMALL_CLAIMS_MAX));
+    const giving = new BytesMap<Uint8Array>();
+    for (const { key, row } of left) giving.set(key, row);
     const groups = new Map<RangeId, WantedClaim[]>();
     for (const claim of claimed) {
       const range = this.#host.locator.locate(claim.key)?.id;
       if (range === undefined) return { kind: 'failed', code: 'HF_WRONG_RANGE' };
       const group = groups.get(range) ?? [];
       groups.set(range, group);
-      group.push({ ...claim, from: giving.get(keyText(claim.key)), replaces: 0 });
+      group.push({ key: claim.key, row: claim.row, from: giving.get(claim.key), replaces: 0 });
     }
     const waits = isFirst && groups.size === 1;
     const results = await Promise.all([...groups].map(([range, group]) => this.#lockIn(range, group, waits)));
@@ -149,16 +156,8 @@ export class ClaimLocks {
         if (wanted.length === 0) return { kind: 'granted', claims: voided };
         continue;
       }
-      const conflicts: UniqueConflict[] = [];
-      for (const claim of result.owned) {
-        const holder = await this.#findHolder(claim);
-        if (typeof holder === 'object') return holder;
-        if (holder === undefined) continue;
-        const asking = wanted.find(({ key }) => equalBytes(key, claim.key));
-        assert(asking !== undefined, 'only wanted claims have owners');
-        conflicts.push({ index: holder, row: asking.row, owner: claim.owner });
-      }
-      if (conflicts.length > 0) return { kind: 'taken', conflicts };
+      const refusal = await this.#findConflicts(wanted, result.owned);
+      if (refusal !== undefined) return refusal;
       const replaced = new Map(result.owned.map(({ key, revision }) => [keyText(key), revision]));
       wanted = wanted.map((claim) => ({
         ...claim,
@@ -166,6 +165,28 @@ export class ClaimLocks {
       }));
     }
     return { kind: 'failed', code: 'HF_CONFLICT' };
+  }
+
+  /** Asks the ranges of the owners, for many claims at once, until it has found a conflict. Undefined: all claims are void. */
+  async #findConflicts(
+    wanted: readonly WantedClaim[],
+    owned: readonly OwnedClaim[],
+  ): Promise<ClaimResult | undefined> {
+    const rows = new BytesMap<Uint8Array>();
+    for (const { key, row } of wanted) rows.set(key, row);
+    for (let from = 0; from < owned.length; from += SMALL_CLAIMS_MAX) {
+      const asked = owned.slice(from, from + SMALL_CLAIMS_MAX);
+      const holders = await Promise.all(asked.map((claim) => this.#findHolder(claim)));
+      const conflicts: UniqueConflict[] = [];
+      for (const [i, holder] of holders.entries()) {
+        if (typeof holder === 'object') return holder;
+        const row = rows.get(asked[i].key);
+        assert(row !== undefined, 'only wanted claims have owners');
+        if (holder !== undefined) conflicts.push({ index: holder, row, owner: asked[i].owner });
+      }
+      if (conflicts.length > 0) return { kind: 'taken', conflicts };
+    }
+    return undefined;
   }
 
   async #lookUpLocally(wanted: readonly WantedClaim[]): Promise<ClaimResult | Obstacle> {
@@ -267,10 +288,10 @@ interface RivalClaim extends Claim {
 }
 
 function claimedTwice(claimed: readonly Claim[]): readonly RivalClaim[] {
-  const rows = new Map<string, Uint8Array>();
+  const rows = new BytesMap<Uint8Array>();
   return claimed.flatMap(({ key, row }) => {
-    const owner = rows.get(keyText(key)) ?? row;
-    rows.set(keyText(key), owner);
+    const owner = rows.get(key) ?? row;
+    rows.set(key, owner);
     return equalBytes(owner, row) ? [] : [{ key, row, owner }];
   });
 }

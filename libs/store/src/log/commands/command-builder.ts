@@ -7,6 +7,7 @@ import {
   DELTA_BYTES,
   GOES_ON_BIT,
   HEAD_BYTES,
+  LARGE_COMMAND_OPS_MAX,
   LEASE_BYTES,
   LIMIT_BYTES,
   MOMENT_BYTES,
@@ -329,7 +330,7 @@ export class CommandBuilder {
     condition: ConditionKind,
     conditionRevision: number,
   ): number {
-    assert(this.#ops < COMMAND_OPS_MAX, 'a command of COMMAND_OPS_MAX ops takes no further one');
+    assert(this.#ops < LARGE_COMMAND_OPS_MAX, 'a command of LARGE_COMMAND_OPS_MAX ops takes no further one');
     const start = this.#length;
     this.#reserve(start + OP_HEAD_BYTES + keyBytes + valueBytes);
     const view = this.#view;

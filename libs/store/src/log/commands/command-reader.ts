@@ -2,6 +2,7 @@ import { assert, loadU16, loadU32, loadU53, toDataView } from '@holdfast/io';
 import { keyspaceAt } from '../../base/tree-keys.ts';
 import {
   type ConditionKind,
+  countRevisions,
   readDeleteEnd,
   DELTA_BYTES,
   GOES_ON_BIT,
@@ -63,7 +64,7 @@ export class CommandReader {
 
   /** The revision of the last op. For a command without ops: the revision that it closes. */
   get lastRevision(): number {
-    return this.baseRevision + this.ops - 1;
+    return this.baseRevision + countRevisions(this.ops) - 1;
   }
 
   next(): boolean {

@@ -4,7 +4,13 @@ import { describe, expect, it } from 'vitest';
 import { dataKey } from '../../base/tree-keys.ts';
 import { CommandBuilder } from './command-builder.ts';
 import { CommandReader } from './command-reader.ts';
-import { COMMAND_BYTES_TARGET, COMMAND_OPS_MAX, ConditionKind, MutationKind } from './command.ts';
+import {
+  COMMAND_BYTES_TARGET,
+  COMMAND_OPS_MAX,
+  ConditionKind,
+  LARGE_COMMAND_OPS_MAX,
+  MutationKind,
+} from './command.ts';
 import { readStoredValue } from '../../base/stored-value.ts';
 
 const mutation = fc.record({
@@ -83,7 +89,8 @@ describe('command', () => {
     const value = new Uint8Array(COMMAND_BYTES_TARGET);
     builder.put(1, utf8('k'), utf8(''), value, 0, ConditionKind.none, 0);
     expect(builder.takes(1)).toBe(false);
-    for (let op = 1; op < COMMAND_OPS_MAX; op++) builder.delete(1, utf8('k'), ConditionKind.none, 0);
+    for (let op = 1; op < LARGE_COMMAND_OPS_MAX; op++) builder.delete(1, utf8('k'), ConditionKind.none, 0);
     expect(() => builder.delete(1, utf8('k'), ConditionKind.none, 0)).toThrow(/no further/);
+    expect(new CommandReader(builder.finish(1)).lastRevision).toBe(COMMAND_OPS_MAX);
   });
 });

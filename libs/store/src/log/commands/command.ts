@@ -52,7 +52,7 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * versions; the highest bit of the limit then means that the request continues after that end.
  *
  * Op `i` gets revision `base + i`, so two writes of one batch never have the same ETag. All steps of a transaction get
- * the revision of the transaction. Bit 0x80 of the kind: report whether the key had a value; for a check: its failure refuses the
+ * the revision of the transaction, so one that is alone in its command can have more steps than there are revisions. Bit 0x80 of the kind: report whether the key had a value; for a check: its failure refuses the
  * transaction.
  */
 
@@ -70,6 +70,14 @@ export const PATCH_HEAD_BYTES = 5;
 
 /** Most mutations in one command: the revisions of a millisecond, without the two for restored rows. */
 export const COMMAND_OPS_MAX = 4094;
+/** Most ops of a command that has only one transaction, from version 7 on. It has no more revisions than any other command. */
+export const LARGE_COMMAND_OPS_MAX = 0xffff;
+
+/** How many revisions a command with this many ops takes. */
+export function countRevisions(ops: number): number {
+  return Math.min(ops, COMMAND_OPS_MAX);
+}
+
 /** A larger command accepts no further ops. One op of the largest size still fits after this. Bytes. */
 export const COMMAND_BYTES_TARGET = 1024 * 1024;
 

@@ -4,7 +4,7 @@ import { rangeContains } from '../../range/state/descriptor.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { Lock } from '../../range/state/transactions/lock-table.ts';
 import type { QueuedRequest } from '../../range/state/transactions/range-locks.ts';
-import type { ReservedWrite } from '../../range/state/transactions/reservations.ts';
+import type { ReservedWrite } from '../../range/reservations.ts';
 import { NO_KEYS, type UsedKeys } from '../../range/state/transactions/used-keys.ts';
 import { partition, collectUsedKeys } from '../../control/transactions/partition.ts';
 import { dataKey } from '../../base/tree-keys.ts';

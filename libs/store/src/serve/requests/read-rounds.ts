@@ -1,8 +1,9 @@
-import { AnswerFlag, Consistency } from '@holdfast/wire';
+import { AnswerFlag, Consistency, OpKind } from '@holdfast/wire';
 import type { RangeDescriptor } from '../../range/state/descriptor.ts';
 import { type ReadFailure, type RangeReadWaiter, READ_FAILURE } from '../../range/reads.ts';
 import type { Replica } from '../../range/replica.ts';
 import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
+import { dataKey } from '../../base/tree-keys.ts';
 import type { ReadServer } from './read-view.ts';
 import { refusesMoved } from './refuses-moved.ts';
 
@@ -38,6 +39,7 @@ export class StrongReadGroup implements RangeReadWaiter {
   readonly #call: DataCall;
   readonly #descriptor: RangeDescriptor;
   #pinned = 0;
+  #keys: readonly Uint8Array[] | undefined;
   minIndex = 0;
 
   constructor(executor: ReadServer, call: DataCall, replica: Replica) {
@@ -51,6 +53,12 @@ export class StrongReadGroup implements RangeReadWaiter {
   pin(revision: number): void {
     this.#pinned = revision;
     this.minIndex = this.replica.raft.last;
+  }
+
+  listKeys(): readonly Uint8Array[] | undefined {
+    const { reader } = this.#call;
+    if (this.#pinned !== 0 || this.ops.some((op) => reader.kind(op) !== OpKind.get)) return undefined;
+    return (this.#keys ??= this.ops.map((op) => dataKey(reader.keyspaceId(op), reader.key(op))));
   }
 
   confirmed(): void {

@@ -84,6 +84,7 @@ function begin(fill: (batch: DataRequestBuilder) => void, keyspaces = NO_LIMITS)
     isLeader: true,
     descriptor,
     locks,
+    reservations: { isEmpty: true },
     admission,
     proposals: { version: COMMAND_VERSION_MAX },
     mutation: () => builder,

@@ -14,6 +14,7 @@ import {
   OpKind,
   RESTORING_DETAIL,
   allSteps,
+  SMALL_TRANSACTION_STEPS_MAX,
   takesSequencedKey,
   type Transaction,
   type UniqueValueConflict,
@@ -35,7 +36,12 @@ import type { Merges } from '../../control/merge/merges.ts';
 import type { DecisionLog } from '../../control/placement/decision-log.ts';
 import type { Splits } from '../../control/split/splits.ts';
 import { dataKey, decodeKeyspaceId, decodeUserKey } from '../../base/tree-keys.ts';
-import { CLAIMS_MAX, type UniqueConflict } from '../../control/unique/claim-locks.ts';
+import {
+  CLAIM_BYTES_MAX,
+  CLAIMS_MAX,
+  SMALL_CLAIMS_MAX,
+  type UniqueConflict,
+} from '../../control/unique/claim-locks.ts';
 import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
 import { refuseWhatFails } from './failed-read.ts';
 import { findExcess } from './keyspace-limits.ts';
@@ -51,7 +57,7 @@ import type { Deletion, PendingWrite, WriteProposer } from './write-proposer.ts'
 import { RANGE_INDEXES_MAX } from '../../range/state/indexes/range-index.ts';
 import { weighDefinitions } from '../../range/state/descriptor-limits.ts';
 
-const INDEX_RULES = `in unique and global indexes, a write adds at most ${CLAIMS_MAX} values; ${TRANSACTION_INDEX_RULE}`;
+const INDEX_RULES = `in unique and global indexes, a write adds at most ${CLAIMS_MAX} values, of ${CLAIM_BYTES_MAX} bytes with their keys; until the upgrade to format 7 is finalized, a transaction has ${SMALL_CLAIMS_MAX} such values and ${SMALL_TRANSACTION_STEPS_MAX} steps; ${TRANSACTION_INDEX_RULE}`;
 
 const RESULT_KEY_RULE =
   'the key of a result step must be in the range of the greatest key of its transaction';
@@ -128,7 +134,7 @@ export class WriteExecutor implements WriteProposer {
       this.#refuseExcess(write);
       return;
     }
-    if (!replica.locks.reservations.isEmpty && this.#awaitsReservation(write)) return;
+    if (!replica.reservations.isEmpty && this.#awaitsReservation(write)) return;
     const blocker = blockerOfWrite(reader, op, replica, write.isWide === true);
     if (blocker === undefined) {
       this.#propose(write);
@@ -144,7 +150,7 @@ export class WriteExecutor implements WriteProposer {
     const beganAt = retryOf ?? write.beganAt ?? this.#context.hybridClock.now();
     const endsAtMs = call.sinceMs + (call.reader.opDeadlineMs(op) || DEADLINE_MS_DEFAULT);
     const resume = (): void => this.#retry({ ...write, beganAt });
-    if (!replica.locks.reservations.delays({ keys, beganAt, endsAtMs }, resume)) return false;
+    if (!replica.reservations.delays({ keys, beganAt, endsAtMs }, resume)) return false;
     call.awaits(op, OpWait.transaction);
     return true;
   }

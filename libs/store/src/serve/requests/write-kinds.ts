@@ -7,6 +7,9 @@ import {
   DELETE_RANGE_KEYS_MAX,
   encodeTransactionAnswer,
   findResultStep,
+  isLargeTransaction,
+  LARGE_TRANSACTION_RULE,
+  LARGE_TRANSACTION_VERSION,
   NEEDS_FORMAT_7,
   OpKind,
   RESTORED_STEP_VERSION,
@@ -211,6 +214,8 @@ function proposeTransaction(writes: WriteProposer, write: PendingWrite): void {
   const { version } = write.replica.proposals;
   if (version < RESULT_STEP_VERSION && findResultStep(transaction) !== undefined)
     return writes.refuseByLimit(write, { code: 'HF_UNSUPPORTED', detail: NEEDS_FORMAT_7 });
+  if (version < LARGE_TRANSACTION_VERSION && isLargeTransaction(transaction))
+    return writes.refuseByLimit(write, { code: 'HF_BATCH_TOO_LARGE', detail: LARGE_TRANSACTION_RULE });
   try {
     verifyPrograms(transaction, version);
   } catch (error) {

@@ -1,4 +1,11 @@
-import { findResultStep, HoldfastError, NEEDS_FORMAT_7, RESULT_STEP_VERSION } from '@holdfast/wire';
+import {
+  findResultStep,
+  HoldfastError,
+  isLargeTransaction,
+  LARGE_TRANSACTION_RULE,
+  NEEDS_FORMAT_7,
+  RESULT_STEP_VERSION,
+} from '@holdfast/wire';
 import type { PendingOp } from './pending-op.ts';
 
 /**
@@ -12,6 +19,10 @@ export function explainOldNode(
 ): HoldfastError {
   if (version >= RESULT_STEP_VERSION || transaction === undefined || error.code !== 'HF_BAD_REQUEST')
     return error;
-  if (findResultStep(transaction) === undefined) return error;
-  return new HoldfastError('HF_UNSUPPORTED', { outcome: 'not_applied', detail: NEEDS_FORMAT_7 });
+  const outcome = 'not_applied';
+  if (findResultStep(transaction) !== undefined)
+    return new HoldfastError('HF_UNSUPPORTED', { outcome, detail: NEEDS_FORMAT_7 });
+  return isLargeTransaction(transaction)
+    ? new HoldfastError('HF_BATCH_TOO_LARGE', { outcome, detail: LARGE_TRANSACTION_RULE })
+    : error;
 }

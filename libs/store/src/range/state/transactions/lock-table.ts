@@ -28,7 +28,7 @@ export class LockTable<L extends Lock = Lock> {
    * Locks that will write a key with the revision of their transaction, each with the interval in which that key will be.
    * The interval is locked, because a client learns the key from the range that decides, and can ask for it before it is written here.
    */
-  #appends: readonly { readonly lock: L; readonly keys: KeyInterval }[] = [];
+  #appends: { readonly lock: L; readonly keys: KeyInterval }[] = [];
 
   get size(): number {
     return this.#locks.size;
@@ -58,7 +58,7 @@ export class LockTable<L extends Lock = Lock> {
     // A lock that is only proposed has no offer yet, and nobody can know its key.
     if (!Number.isFinite(lock.offer)) return;
     for (const end of lock.writes.filter(isKeyOfNextRevision))
-      this.#appends = [...this.#appends, { lock, keys: { start: keyAtRevision(end, lock.offer), end } }];
+      this.#appends.push({ lock, keys: { start: keyAtRevision(end, lock.offer), end } });
   }
 
   delete(id: Uint8Array): void {

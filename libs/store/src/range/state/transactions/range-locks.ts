@@ -3,7 +3,6 @@ import { decodeKeyspaceId } from '../../../base/tree-keys.ts';
 import { type Lock, LockTable } from './lock-table.ts';
 import { type Priority, Waiting } from './priority.ts';
 import type { PreparedPart } from './records.ts';
-import { Reservations } from './reservations.ts';
 import { shareIntervals, type UsedKeys, widen } from './used-keys.ts';
 
 /**
@@ -27,7 +26,6 @@ export class RangeLocks {
   readonly held = new LockTable<PreparedPart>();
   /** Locks that this leader has proposed and not applied yet: later requests wait instead of failing in the log. */
   readonly proposed = new LockTable();
-  readonly reservations = new Reservations();
   /**
    * Requests by the transaction that they wait for. Reads and writes within the range take no lock, so they delay nobody, and go first,
    * in order of arrival. Transactions follow, the oldest first.
@@ -172,7 +170,6 @@ export class RangeLocks {
    */
   restart(): void {
     this.proposed.clear();
-    this.reservations.clear();
     this.#queued.clear();
     this.priorities.clear();
     this.#ending.clear();

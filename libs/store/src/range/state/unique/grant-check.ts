@@ -1,4 +1,4 @@
-import { keyText } from '@holdfast/io';
+import { BytesMap, concatBytes } from '@holdfast/io';
 import type { CommandOverlay } from '../writes/command-overlay.ts';
 import type { Decision } from '../writes/decision.ts';
 import { hasSucceeded, type AtomicMutation } from '../writes/atomic-mutation.ts';
@@ -21,11 +21,13 @@ export function hasItsClaims(
   if (outcome.verdict !== 'applied') return true;
   if (granted !== undefined && granted.succeeded !== hasSucceeded(unit, outcome)) return false;
   const claims = granted?.claims ?? [];
-  const rows = new Set(writes.map(({ key }) => keyText(key)));
+  const rows = new BytesMap<true>();
+  for (const { key } of writes) rows.set(key, true);
   // The other claims belong to rows that this entry only checks, or to rows of other ranges.
-  const brought = claims.filter(({ row }) => rows.has(keyText(row))).map(claimName);
+  const brought = claims.filter(({ row }) => rows.has(row)).map(claimName);
   const compare = (needed: readonly Claim[]): boolean | Promise<boolean> => {
-    const names = new Set(needed.map(claimName));
+    const names = new BytesMap<true>();
+    for (const claim of needed) names.set(claimName(claim), true);
     const isSame = names.size === brought.length && brought.every((name) => names.has(name));
     const { held } = state.transactions.locks;
     // Since they were granted, a split can have given them to another range, and a transaction can have locked them.
@@ -53,8 +55,8 @@ export function writeClaims(
   }
 }
 
-function claimName({ key, row }: Claim): string {
-  return `${keyText(key)}${keyText(row)}`;
+function claimName({ key, row }: Claim): Uint8Array {
+  return concatBytes([key, row]);
 }
 
 /** Whether the claims of this range have the revisions with which they were granted. */

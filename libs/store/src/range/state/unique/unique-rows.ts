@@ -1,4 +1,4 @@
-import { equalBytes, keyText, pureKernels } from '@holdfast/io';
+import { BytesMap, equalBytes, pureKernels } from '@holdfast/io';
 import {
   computingSteps,
   GlobalEntries,
@@ -172,13 +172,12 @@ export function computeClaims(
   readLive: ReadLive,
 ): ClaimChanges | Promise<ClaimChanges> {
   // The last write of a key counts.
-  const rows = [...new Map(writes.map((write) => [keyText(write.key), write])).values()].filter(({ key }) =>
-    unique.has(decodeKeyspaceId(key)),
-  );
+  const rows = new BytesMap<Decision['writes'][number]>();
+  for (const write of writes) if (unique.has(decodeKeyspaceId(write.key))) rows.set(write.key, write);
   function* collect(): Work<ClaimChanges> {
     const claimed: Claim[] = [];
     const left: Claim[] = [];
-    for (const { key, value } of rows) {
+    for (const { key, value } of rows.values()) {
       let before: Uint8Array | undefined;
       // What the tree returns can be a view that is not valid after a turn.
       const keep = (version: LiveVersion): void => void (before = version.value?.slice());

@@ -1,6 +1,6 @@
 import { EMPTY_BYTES, equalBytes, utf8 } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
-import { readTransactionAnswer, TRANSACTION_STEPS_MAX, VALUE_BYTES_MAX } from '@holdfast/wire';
+import { readTransactionAnswer, SMALL_TRANSACTION_STEPS_MAX, VALUE_BYTES_MAX } from '@holdfast/wire';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { step } from '../../../../testing/step.ts';
@@ -51,7 +51,7 @@ class State {
 const large = encodeStoredValue(EMPTY_BYTES, new Uint8Array(VALUE_BYTES_MAX), 0);
 
 describe('a transaction that reads more than its response holds', () => {
-  const names = Array.from({ length: TRANSACTION_STEPS_MAX }, (_, i) => `k${i}`);
+  const names = Array.from({ length: SMALL_TRANSACTION_STEPS_MAX }, (_, i) => `k${i}`);
   const state = new State(Object.fromEntries(names.map((name) => [name, large])));
 
   it.each([

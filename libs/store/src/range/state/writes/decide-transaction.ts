@@ -31,6 +31,8 @@ import { findResult, type Step, type AtomicMutation } from './atomic-mutation.ts
 
 /** How many of the following steps are read in advance when one must be read from disk. */
 const AHEAD_MAX = 8;
+/** A large transaction pauses after this many checks or steps. They are not charged, because charges are part of the format. */
+const TURN_STEPS = 2000;
 
 /** The result of a statement without a document. Its one byte tells it from that of a put, also in the record of an idempotency key. */
 const NOT_RETURNED = { value: Uint8Array.of(0), contentType: EMPTY_BYTES, expiresAtMs: 0 };
@@ -91,7 +93,7 @@ export class TransactionEvaluator {
     const { revision } = live;
     const isOfAnswer = check.condition === ConditionKind.sameAnswer;
     if (!isOfAnswer && check.condition !== ConditionKind.matches) return conclude(holds(check, live));
-    this.#budget ??= createDocumentBudget('checking the conditions');
+    this.#budget ??= createDocumentBudget('checking the conditions', this.#unit.checks.length);
     const result = isOfAnswer
       ? this.#documents.hasSameAnswer(check, live, this.#budget)
       : this.#documents.matches(check, live, this.#budget);
@@ -163,8 +165,11 @@ export class TransactionEvaluator {
     steps: readonly Step[],
     visit: (step: Step, live: LiveVersion) => boolean | Promise<boolean>,
     from = 0,
+    hasPaused = false,
   ): number | undefined | Promise<number | undefined> {
     for (let at = from; at < steps.length; at++) {
+      if (at % TURN_STEPS === TURN_STEPS - 1 && !(hasPaused && at === from))
+        return this.#documents.pause().then(() => this.#walk(steps, visit, at, true));
       const live = this.#live(steps[at]);
       if (live instanceof Promise) this.#readAhead(steps, at + 1);
       const goesOn =
@@ -238,9 +243,14 @@ export class TransactionEvaluator {
     return true;
   }
 
+  #createPatchBudget(): WorkBudget {
+    const { success, failure } = this.#unit;
+    return createDocumentBudget('patching', Math.max(success.length, failure.length));
+  }
+
   #patch(step: Step, live: LiveVersion): boolean | Promise<boolean> {
     const before = { revision: live.revision, value: undefined };
-    this.#budget ??= createDocumentBudget('patching');
+    this.#budget ??= this.#createPatchBudget();
     return after(this.#documents.patch(step, live, this.#budget), (result) => {
       if ('verdict' in result) this.#refusal = result;
       else this.#write(step.key, result.stored, before, EMPTY_BYTES, result);
@@ -251,7 +261,7 @@ export class TransactionEvaluator {
   async #evaluate(step: Step, live: LiveVersion): Promise<boolean> {
     const { key } = step;
     const hadValue = live.revision !== 0;
-    this.#budget ??= createDocumentBudget('patching');
+    this.#budget ??= this.#createPatchBudget();
     this.#evaluateStatement ??= this.#documents.openStatements(this.#budget);
     const result = await this.#evaluateStatement(step, live);
     if ('verdict' in result) {

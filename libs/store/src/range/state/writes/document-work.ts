@@ -82,6 +82,11 @@ export class DocumentWork {
     return this;
   }
 
+  /** Resolves in a later turn of the event loop. */
+  pause(): Promise<void> {
+    return this.#pacing.wait();
+  }
+
   /** The first mutation of a command is never postponed, so that every one is applied eventually. */
   findRefusal({ checks, success, failure }: AtomicMutation): 'postponed' | undefined {
     if (this.#steps < COMMAND_DOCUMENT_STEPS) return undefined;

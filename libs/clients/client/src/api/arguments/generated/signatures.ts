@@ -420,7 +420,7 @@ const RequestedCheck_f4fd = is.object({
   sealed: is.unicode,
   value: is.byteArray,
 }, 'condition', 'key');
-const RequestedStep_2f81 = is.object({
+const RequestedStep_dbc2 = is.object({
   contentType: is.byteArray,
   key: is.byteArray,
   keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
@@ -439,17 +439,17 @@ const Object_928e = is.object({
   keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
   name: is.unicode,
 }, 'delayMs', 'id', 'keyspace', 'name');
-const TransactionRequest_2d14 = is.object({
+const TransactionRequest_148a = is.object({
   acknowledge: is.arrayOf(Delivery_a085),
   cancel: is.arrayOf(MessageStep_0ed1),
   checks: is.arrayOf(RequestedCheck_f4fd),
   enqueue: is.arrayOf(PreparedMessage_3ae3),
-  failure: is.arrayOf(RequestedStep_2f81),
+  failure: is.arrayOf(RequestedStep_dbc2),
   fences: is.arrayOf(REFINED['Fence']),
   reschedule: is.arrayOf(Object_928e),
-  success: is.arrayOf(RequestedStep_2f81),
+  success: is.arrayOf(RequestedStep_dbc2),
 }, 'checks', 'failure', 'success');
-const Variant_afbd = is.object({
+const Variant_ac0a = is.object({
   afterRevision: is.number,
   beforeRevision: is.number,
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
@@ -473,7 +473,7 @@ const Variant_afbd = is.object({
   repeatedSince: is.number,
   tenant: is.number,
   trace: OperationTrace_d852,
-  transaction: TransactionRequest_2d14,
+  transaction: TransactionRequest_148a,
 }, 'key', 'keyspace', 'kind', 'transaction');
 const Variant_dbbf = is.object({
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
@@ -546,7 +546,7 @@ const Variant_8ed3 = is.object({
   trace: OperationTrace_d852,
   value: is.byteArray,
 }, 'key', 'keyspace', 'kind', 'value');
-const Variants_0ae4 = is.byKind({
+const Variants_0882 = is.byKind({
   10: Variant_3b63,
   11: Variant_3b63,
   12: Variant_5651,
@@ -566,7 +566,7 @@ const Variants_0ae4 = is.byKind({
   4: Variant_9fb4,
   5: Variant_7532,
   6: Variant_fa6f,
-  7: Variant_afbd,
+  7: Variant_ac0a,
   8: Variant_5365,
   9: Variant_dbbf,
 });
@@ -582,15 +582,15 @@ const KeyInterval_7c83 = is.object({
   end: is.byteArray,
   start: is.byteArray,
 }, 'end', 'start');
-const TransactionState_fcbb = is.object({
+const TransactionState_808c = is.object({
   interval: KeyInterval_7c83,
   isChecked: is.boolean,
   isPartial: is.boolean,
   pinned: is.unicode,
   readCommitted: is.boolean,
-  writes: is.arrayOf(RequestedStep_2f81),
+  writes: is.arrayOf(RequestedStep_dbc2),
 }, 'writes');
-const StatementRequest_f39f = is.object({
+const StatementRequest_80ed = is.object({
   atomic: is.oneOf(false),
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
   cursor: is.unicode,
@@ -615,7 +615,7 @@ const StatementRequest_f39f = is.object({
   signal: AbortSignalLike_a4c7,
   tenant: is.number,
   text: is.unicode,
-  transaction: TransactionState_fcbb,
+  transaction: TransactionState_808c,
 }, 'parameters', 'text');
 const DeliveryMeter_a49d = is.implementing('of the type DeliveryMeter', 'payForMessage', 'refundDeliveries');
 const WriteOptions_5b4a = is.object({
@@ -1396,11 +1396,11 @@ export const CLIENT = {
   queues: throws({ options: is.optional(Object_81b1) }),
   batch: throws({  }),
   operation: rejects({ idempotencyKey: is.unicode, options: is.optional(CallOptions_1bec) }),
-  execute: rejects({ operation: Variants_0ae4, signal: is.optional(AbortSignalLike_a4c7) }),
+  execute: rejects({ operation: Variants_0882, signal: is.optional(AbortSignalLike_a4c7) }),
   watch: throws({ query: WatchQuery_80fe, sink: WatchSink_0357 }),
 };
 export const STATEMENTS = {
-  page: rejects({ request: StatementRequest_f39f }),
+  page: rejects({ request: StatementRequest_80ed }),
 };
 export const COORDINATION = {
   grantLease: rejects({ ttlMs: is.number, options: is.optional(WriteOptions_5b4a) }),
@@ -1655,10 +1655,10 @@ export const REPLICAS = {
   compact: rejects({ keyspace: REFINED['KeyspaceId'], node: REFINED['NodeId'], name: is.unicode, options: is.optional(CallOptions_1bec) }),
   skipEntry: rejects({ range: REFINED['RangeId'], entry: REFINED['skipEntry(entry)'], options: is.optional(SkipEntryOptions_dca3) }),
 };
-export const SUBMIT = throws({ operation: Variants_0ae4, sink: OpSink_566c, tag: is.optional(is.number) });
+export const SUBMIT = throws({ operation: Variants_0882, sink: OpSink_566c, tag: is.optional(is.number) });
 export const IN_ORDER = {
   cancel: throws({ ticket: REFINED['cancel(ticket)'], serial: is.number, cause: is.anything }),
-  submit: throws({ operation: Variants_0ae4, sink: OpSink_566c, tag: is.number }),
+  submit: throws({ operation: Variants_0882, sink: OpSink_566c, tag: is.number }),
 };
 export const SYNC_CLIENT = {
   keyspace: throws({ name: is.unicode, codec: is.optional(REFINED['Codec']) }),

@@ -1,8 +1,8 @@
 import { utf8 } from '@holdfast/io';
 import { expect, it } from 'vitest';
-import { dataKey } from '../../../base/tree-keys.ts';
+import { dataKey } from '../base/tree-keys.ts';
 import { Reservations, RESERVATIONS_MAX } from './reservations.ts';
-import { NO_KEYS } from './used-keys.ts';
+import { NO_KEYS } from './state/transactions/used-keys.ts';
 
 const CLOCK = { monotonicMs: () => 0, schedule: () => () => undefined, defer: (task: () => void) => task() };
 

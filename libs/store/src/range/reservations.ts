@@ -1,8 +1,8 @@
 import { type Cancel, type Clock, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
 import { RESERVATION_MS } from '@holdfast/wire';
-import { decodeKeyspaceId } from '../../../base/tree-keys.ts';
-import { LockTable } from './lock-table.ts';
-import { NO_KEYS, type UsedKeys, widen } from './used-keys.ts';
+import { decodeKeyspaceId } from '../base/tree-keys.ts';
+import { LockTable } from './state/transactions/lock-table.ts';
+import { NO_KEYS, type UsedKeys, widen } from './state/transactions/used-keys.ts';
 
 /** Most reservations of a range. Beyond that, a new one can only replace a younger one of the same keys, or one of a keyspace that has more than its share. */
 export const RESERVATIONS_MAX = 64;

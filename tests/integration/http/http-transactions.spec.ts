@@ -24,6 +24,13 @@ const operation = async (key: string) => {
 };
 
 describe('a transaction', () => {
+  it('takes a check and a step for each of 10,000 rows', async () => {
+    const keys = Array.from({ length: 10_000 }, (_, i) => ({ keyspace: 'default', key: `absent/${i}` }));
+    const checks = keys.map((key) => ({ ...key, exists: false }));
+    const { status } = await transact({ checks, then: keys.map((key) => ({ ...key, op: 'delete' })) });
+    expect(status).toBe(200);
+  });
+
   it('does all of it at one revision, or the other thing, or nothing', async () => {
     const { http } = cluster;
     const ada = await http.put('account/ada', '100', { 'content-type': 'application/json' });

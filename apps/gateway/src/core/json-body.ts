@@ -11,6 +11,8 @@ declare module 'fastify' {
   interface FastifyContextConfig {
     /** For routes with large documents: members with these names keep their original text. */
     readonly rawMembers?: ReadonlySet<string>;
+    /** With `rawMembers`: most JSON values outside of those. Default: `BODY_VALUES_MAX`. */
+    readonly valuesMax?: number | undefined;
   }
 }
 
@@ -41,12 +43,12 @@ export function prepareBody(
   body: Buffer,
   done: (error: Error | null, body?: unknown) => void,
 ): void {
-  const { rawMembers } = routeOptions.config;
+  const { rawMembers, valuesMax } = routeOptions.config;
   if (rawMembers === undefined || body.length <= SMALL_DOCUMENT_BYTES || !isJson(headers)) {
     done(null, body);
     return;
   }
-  server.longWork.run(strictJsonSteps(body, rawMembers)).then((json) => {
+  server.longWork.run(strictJsonSteps(body, rawMembers, valuesMax)).then((json) => {
     const document = new LargeDocument(body.length, json);
     freeMemory(body);
     done(null, document);
@@ -62,6 +64,8 @@ interface JsonBodyOptions {
   readonly bytesMax: number;
   /** Members that keep their original text. */
   readonly rawMembers?: ReadonlySet<string>;
+  /** With `rawMembers`: most JSON values outside of those. Default: `BODY_VALUES_MAX`. */
+  readonly valuesMax?: number;
 }
 
 /**
@@ -69,7 +73,7 @@ interface JsonBodyOptions {
  * to `bytesMax` instead of the size of a value, and a large one is parsed in steps before the controller runs.
  */
 export function JsonBody(schema: z.ZodType, options: JsonBodyOptions): ParameterDecorator {
-  const { bytesMax, rawMembers } = options;
+  const { bytesMax, rawMembers, valuesMax } = options;
   return (target, name, index) => {
     const parse = createParamDecorator((_: unknown, context) =>
       parseJsonBody(context.getArgByIndex<FastifyRequest>(0), options),
@@ -77,7 +81,7 @@ export function JsonBody(schema: z.ZodType, options: JsonBodyOptions): Parameter
     parse({ schema })(target, name, index);
     if (rawMembers === undefined) return;
     const handler = Reflect.get(target, name ?? '') as object;
-    extendRouteConfig(handler, { rawMembers, options: { bodyLimit: bytesMax } });
+    extendRouteConfig(handler, { rawMembers, valuesMax, options: { bodyLimit: bytesMax } });
   };
 }
 

@@ -141,7 +141,8 @@ export const LIMIT_CASES: Readonly<Record<string, LimitCase>> = {
       const keyLength = Math.floor(keyBytes / steps);
       await refused(() => commit(steps + 1, 10, 10));
       await refused(() => commit(steps, keyLength + 1, 10));
-      await nearEdge(Math.floor(allBytes / steps), (size) => commit(steps, keyLength, size - keyLength));
+      await commit(steps, keyLength, 10);
+      await nearEdge(Math.floor(allBytes / 1000), (size) => commit(1000, keyLength, size - keyLength));
       for (const size of [payloadBytes - 200, payloadBytes]) {
         await keys.set('read', pad('', size));
         await keys

@@ -1,6 +1,6 @@
 import { JSON_TEXT_MEMBERS, listQueueSteps } from '@holdfast/coordination';
 import { utf8 } from '@holdfast/io';
-import { HoldfastError, OpKind, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
+import { HoldfastError, OpKind, TRANSACTION_BYTES_MAX, TRANSACTION_STEPS_MAX } from '@holdfast/wire';
 import type { z } from 'zod';
 import type { TransactionOperation } from '@holdfast/client';
 import { runToEnd } from '@holdfast/http';
@@ -18,9 +18,13 @@ import { hasLargeDocument } from '../../core/json-body.ts';
 /** Largest body of a transaction, in bytes. Base64 is a third longer than its content. */
 export const TRANSACTION_BODY_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
 
+/** Most JSON values in the body of a transaction, not counting what is inside the values to store. */
+const TRANSACTION_BODY_VALUES_MAX = 6 * TRANSACTION_STEPS_MAX;
+
 /** How the body of a transaction is parsed. */
 export const TRANSACTION_BODY = {
   bytesMax: TRANSACTION_BODY_BYTES_MAX,
+  valuesMax: TRANSACTION_BODY_VALUES_MAX,
   rawMembers: new Set([...RAW_MEMBERS, ...JSON_TEXT_MEMBERS]),
 };
 

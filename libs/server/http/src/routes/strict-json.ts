@@ -28,13 +28,14 @@ export function runToEnd<T>(steps: Iterator<undefined, T, undefined>): T {
 export function* strictJsonSteps(
   bytes: Uint8Array,
   rawMembers = NO_MEMBERS,
+  valuesMax = BODY_VALUES_MAX,
 ): Generator<undefined, StrictJson, undefined> {
   try {
-    return yield* new StrictParser(bytes, rawMembers, BODY_VALUES_MAX).document();
+    return yield* new StrictParser(bytes, rawMembers, valuesMax).document();
   } catch (error) {
     if (error instanceof SyntaxError) throw new HoldfastError('HF_BAD_REQUEST', { detail: error.message });
     if (!(error instanceof RangeError)) throw error;
-    const detail = `the body has more than ${BODY_VALUES_MAX} JSON values`;
+    const detail = `the body has more than ${valuesMax} JSON values`;
     throw new HoldfastError('HF_BATCH_TOO_LARGE', { detail });
   }
 }

@@ -1,5 +1,5 @@
 import { BytesMap, equalBytes, type NodeId, randomInteger } from '@holdfast/io';
-import { type ErrorCode, TransactionMessageKind } from '@holdfast/wire';
+import { type ErrorCode, SMALL_TRANSACTION_STEPS_MAX, TransactionMessageKind } from '@holdfast/wire';
 import { decodeKeyspaceId } from '../../base/tree-keys.ts';
 import type { Resolution } from '../../log/commands/command.ts';
 import { hasUnknownOutcome, type WriteFailure, type WriteWaiter } from '../../range/proposals.ts';
@@ -127,12 +127,12 @@ export class GroupAttempt implements Attempt {
           this.#parts.findIndex(({ range }) => range === contended),
         ),
       );
-    this.#perform(this.#coordination.begin(this.#parts.length));
+    const errands = this.#coordination.begin(this.#parts.length);
+    this.#continue(() => this.#perform(errands));
   }
 
   tick(nowMs: number): void {
-    const steps = countOps(this.#first.request.transaction);
-    if (nowMs - this.#progressedAtMs > Math.max(HOLD_MS_MAX, HOLD_MS_PER_STEP * steps))
+    if (nowMs - this.#progressedAtMs > Math.max(HOLD_MS_MAX, HOLD_MS_PER_STEP * this.#steps))
       this.#abort(undefined, RETRY_MS);
   }
 
@@ -149,6 +149,16 @@ export class GroupAttempt implements Attempt {
 
   get #first(): Member {
     return this.#all[0].member;
+  }
+
+  /** Each stage of a large transaction has a turn of the event loop to itself. */
+  #continue(stage: () => void): void {
+    if (this.#steps > SMALL_TRANSACTION_STEPS_MAX) this.#node.context.clock.schedule(0, stage);
+    else stage();
+  }
+
+  get #steps(): number {
+    return countOps(this.#first.request.transaction) - 1;
   }
 
   #perform(errands: readonly Errand[]): void {
@@ -214,7 +224,8 @@ export class GroupAttempt implements Attempt {
       this.#all[position].votes[own] = decodeVote(vote);
       this.#all[position].voteBytes += vote.length;
     }
-    this.#perform(this.#coordination.prepared());
+    const errands = this.#coordination.prepared();
+    this.#continue(() => this.#perform(errands));
   }
 
   #refused(part: GroupPart, code: ErrorCode): void {
@@ -423,6 +434,7 @@ export class GroupAttempt implements Attempt {
     const foreseen = await foreseeClaims(context, replica, time.nowMs(), (command) =>
       addOwnPart(command, part, context),
     );
+    if (this.#steps > SMALL_TRANSACTION_STEPS_MAX) await context.pacing.wait();
     if (this.#phase !== 'prepared') return;
     const { succeeded } = foreseen;
     const voted = votes.map((vote) => vote[succeeded ? 'success' : 'failure'].claims);
@@ -443,7 +455,7 @@ export class GroupAttempt implements Attempt {
       this.#granted = { succeeded, claims: [] };
     }
     this.#isClaimed = true;
-    this.#decide();
+    this.#continue(() => this.#decide());
   }
 
   /**

@@ -4,8 +4,7 @@ import {
   type TransactionMessage,
   TransactionMessageKind,
 } from '@holdfast/wire';
-import { SMALL_CLAIMS_MAX } from '../unique/claim-locks.ts';
-import { decodeWantedClaims } from '../unique/claim-messages.ts';
+import { decodeWantedClaims, SMALL_CLAIMS_MAX } from '../unique/claim-messages.ts';
 import { decodeMemberParts } from './member-parts.ts';
 
 /** Whether a request to a range needs `LARGE_TRANSACTION_VERSION`. It decodes the request, so ask only for an older version. */

@@ -43,6 +43,7 @@ import {
   decodeOutcomes,
   encodeOutcomes,
   encodePrepareHead,
+  GROUP_BYTES_MAX,
   type MemberOutcome,
 } from '../../range/state/transactions/group-members.ts';
 import type { Lock } from '../../range/state/transactions/lock-table.ts';
@@ -170,8 +171,11 @@ export class Participant {
 
   /** Locks the part of a group, after other transactions if the request waits for them. */
   prepare(request: RangeRequest, reply: Reply): void {
-    const call = this.#keep(request, reply, () => this.#lock(call, decodeMemberParts(call.request.content)));
-    call.start();
+    const call = this.#keep(request, reply, () => this.#lock(call, members));
+    const members = decodeMemberParts(call.request.content);
+    // The sender can be on this node, and has then had a long turn already.
+    if (request.content.length > GROUP_BYTES_MAX) this.#context.clock.schedule(0, call.start);
+    else call.start();
   }
 
   /** Locks values of unique indexes in the same way, if no other row has them. */

@@ -18,6 +18,7 @@ import {
   decodeWantedClaims,
   encodeWantedClaims,
   type OwnedClaim,
+  SMALL_CLAIMS_MAX,
   type WantedClaim,
 } from './claim-messages.ts';
 import { lookUpClaims } from './claimed-values.ts';
@@ -26,8 +27,6 @@ import { lookUpClaims } from './claimed-values.ts';
 export const CLAIMS_MAX = 21_000;
 /** Their keys and the keys of their rows together, in bytes. The entry that locks them has each up to three times. */
 export const CLAIM_BYTES_MAX = 4 * 1024 * 1024;
-/** Most claims of a step of an index build, and of one range until the upgrade from 0.1.0 is finalized. */
-export const SMALL_CLAIMS_MAX = 256;
 /** Most times that a claim is found void, and has another owner afterwards. */
 const OWNERS_MAX = 8;
 

@@ -2,6 +2,9 @@ import { loadU53, storeU53 } from '@holdfast/io';
 import { encodeFields, FieldReader } from '../../range/state/transactions/fields.ts';
 import type { Claim } from '../../range/state/unique/claim.ts';
 
+/** Most claims of a step of an index build, and of one range until the upgrade from 0.1.0 is finalized. */
+export const SMALL_CLAIMS_MAX = 256;
+
 /** A claim that a row needs. */
 export interface WantedClaim extends Claim {
   /** The row that gives up the value in the same transaction. */

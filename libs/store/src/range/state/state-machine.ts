@@ -36,6 +36,9 @@ import { type ApplyOptions, RangeState } from './range-state.ts';
 import { prefetchKeys } from './writes/prefetch-keys.ts';
 import { MutationApplier } from './writes/mutation-applier.ts';
 
+/** A command that writes more rows is committed in a turn of its own. */
+const LARGE_BATCH_ROWS = 4096;
+
 /** Ranges that a snapshot includes, because its range has taken them over. */
 export interface AbsorbedRanges {
   readonly ranges: readonly RangeId[];
@@ -238,6 +241,12 @@ export class StateMachine {
       return pending.then(() => this.#run(command, mark, sink, seen));
     }
     this.#state.flushSessions();
+    if (batch.count > LARGE_BATCH_ROWS) return documents.pause().then(() => this.#commit(mark));
+    return this.#commit(mark);
+  }
+
+  #commit(mark: AppliedMark): Promise<void> | undefined {
+    const { rows, batch } = this.#state;
     const late = rows.entries.settle(batch);
     if (late !== undefined) return late.then(() => this.#state.commit(mark));
     this.#state.commit(mark);

@@ -36,12 +36,8 @@ import type { Merges } from '../../control/merge/merges.ts';
 import type { DecisionLog } from '../../control/placement/decision-log.ts';
 import type { Splits } from '../../control/split/splits.ts';
 import { dataKey, decodeKeyspaceId, decodeUserKey } from '../../base/tree-keys.ts';
-import {
-  CLAIM_BYTES_MAX,
-  CLAIMS_MAX,
-  SMALL_CLAIMS_MAX,
-  type UniqueConflict,
-} from '../../control/unique/claim-locks.ts';
+import { CLAIM_BYTES_MAX, CLAIMS_MAX, type UniqueConflict } from '../../control/unique/claim-locks.ts';
+import { SMALL_CLAIMS_MAX } from '../../control/unique/claim-messages.ts';
 import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
 import { refuseWhatFails } from './failed-read.ts';
 import { findExcess } from './keyspace-limits.ts';
@@ -354,6 +350,10 @@ export class WriteExecutor implements WriteProposer {
       failed: (failure) => call.refuse(op, READ_FAILURE[failure], { outcome: 'not_applied' }),
     });
     this.#ranges.wake(replica);
+  }
+
+  pause(): Promise<void> {
+    return new Promise((resolve) => void this.#context.clock.schedule(0, resolve));
   }
 
   wake(replica: Replica): void {

@@ -214,7 +214,8 @@ function proposeTransaction(writes: WriteProposer, write: PendingWrite): void {
   const { version } = write.replica.proposals;
   if (version < RESULT_STEP_VERSION && findResultStep(transaction) !== undefined)
     return writes.refuseByLimit(write, { code: 'HF_UNSUPPORTED', detail: NEEDS_FORMAT_7 });
-  if (version < LARGE_TRANSACTION_VERSION && isLargeTransaction(transaction))
+  const isLarge = isLargeTransaction(transaction);
+  if (version < LARGE_TRANSACTION_VERSION && isLarge)
     return writes.refuseByLimit(write, { code: 'HF_BATCH_TOO_LARGE', detail: LARGE_TRANSACTION_RULE });
   try {
     verifyPrograms(transaction, version);
@@ -241,7 +242,10 @@ function proposeTransaction(writes: WriteProposer, write: PendingWrite): void {
   const suspects = allSteps(transaction).filter(
     (step) => step.keyspace !== SYSTEM_KEYSPACE && step.isRestored !== true && isSuspect(step),
   );
-  if (suspects.length === 0) return proposeWithSettings(writes, write, transaction);
+  if (suspects.length === 0) {
+    const propose = (): void => proposeWithSettings(writes, write, transaction);
+    return isLarge ? writes.proposeAfter(writes.pause(), write, propose) : propose();
+  }
   // The steps can be in other ranges, whose descriptors this node may lack.
   const refusals = suspects.map(async (step) =>
     refuseSuspect(step, await writes.keyspaces.hasIndex(step.keyspace)),

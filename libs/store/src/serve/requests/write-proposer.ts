@@ -43,6 +43,8 @@ export interface WriteProposer {
   readonly buggify: NodeContext['buggify'];
   /** Whether a keyspace exists and is not being deleted. Undefined when this node takes it for one and cannot confirm that. */
   isInUse(keyspace: KeyspaceId): Promise<boolean | undefined>;
+  /** Resolves in a later turn of the event loop. */
+  pause(): Promise<void>;
   /** Executes a transaction over several ranges, or with reservations. This node leads the range with the greatest key. */
   coordinate(write: PendingWrite, transaction: Transaction): void;
   /**

@@ -46,6 +46,17 @@ it('sends small things of all tenants together, before a flood and between its p
   expect(order.indexOf(3)).toBeLessThan(7);
 });
 
+it('sends a get beside a long write of its tenant', () => {
+  push(1, 4_000_000);
+  send();
+  const get = new PendingOp();
+  get.begin({ kind: OpKind.get, keyspace: 'default', key: utf8('other') }, SINK, 1, 5000, 0);
+  get.load = loads.begun(1, get);
+  queue.push(get);
+  push(1, 100);
+  expect([send(), send()]).toEqual([1, undefined]);
+});
+
 it('lets floods take turns', () => {
   for (let i = 0; i < 10; i++) push(1, 40_000);
   for (let i = 0; i < 10; i++) push(2, 40_000);

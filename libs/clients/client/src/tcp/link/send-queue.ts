@@ -1,3 +1,4 @@
+import { OpKind } from '@holdfast/wire';
 import { OpList } from '../engine/op-list.ts';
 import type { PendingOp } from '../engine/pending-op.ts';
 import { RecentTenants } from './recent-tenants.ts';
@@ -74,12 +75,13 @@ export class SendQueue {
       return;
     }
     const { tenant } = load;
-    if (load.isSmall(this.#recent.hasOther(tenant, this.#nowMs)) && !this.#lanes.has(load)) {
+    let lane = this.#lanes.get(load);
+    const passes = op.kind === OpKind.get && load.hasOneLongWrite;
+    if (passes || (load.isSmall(this.#recent.hasOther(tenant, this.#nowMs)) && lane === undefined)) {
       this.#recent.queued(tenant);
       this.#common.push(op);
       return;
     }
-    let lane = this.#lanes.get(load);
     if (lane === undefined) this.#lanes.set(load, (lane = new Lane(load)));
     lane.ops.push(op);
   }

@@ -9,6 +9,9 @@ const SMALL_LOAD_BYTES = 32 * 1024;
 /** Likewise for a tenant without others beside it, if its operations have at most this average size. */
 const SMALL_LOAD_ALONE_BYTES = 512 * 1024;
 const SMALL_OPERATION_BYTES = 2048;
+/** A write of more bytes takes long by itself. A few reads of its tenant do not wait for it. */
+const LONG_WRITE_BYTES = 512 * 1024;
+const BESIDE_LONG_WRITE_OPS_MAX = 16;
 /** Fixed cost of an operation in addition to its bytes: a frame of small operations takes a few milliseconds. */
 const OPERATION_BYTES = 512;
 /** Weight of the latest response in the estimate for the next one. */
@@ -23,6 +26,7 @@ export class TenantLoad {
   readonly tenant: number;
   #ops = 0;
   #bytes = 0;
+  #longWrites = 0;
   /** Average size of recent responses, in bytes. */
   #answerBytes = 0;
   /** The lane from which its last frame was taken, and how long the first operation of that frame had waited. */
@@ -36,6 +40,11 @@ export class TenantLoad {
     const bytes = this.#bytes + this.#ops * (OPERATION_BYTES + this.#answerBytes);
     if (bytes <= SMALL_LOAD_BYTES) return true;
     return !isBesideOthers && bytes <= Math.min(SMALL_LOAD_ALONE_BYTES, this.#ops * SMALL_OPERATION_BYTES);
+  }
+
+  /** Whether it has few operations in progress, of which one is a long write. */
+  get hasOneLongWrite(): boolean {
+    return this.#longWrites === 1 && this.#ops <= BESIDE_LONG_WRITE_OPS_MAX;
   }
 
   hasMore(ops: number, bytes: number): boolean {
@@ -65,11 +74,13 @@ export class TenantLoad {
   begun({ bytes }: SizedOp): void {
     this.#ops++;
     this.#bytes += bytes;
+    if (bytes > LONG_WRITE_BYTES) this.#longWrites++;
   }
 
   ended({ bytes }: SizedOp): void {
     this.#ops--;
     this.#bytes -= bytes;
+    if (bytes > LONG_WRITE_BYTES) this.#longWrites--;
   }
 
   answered(bytes: number): void {

@@ -37,6 +37,7 @@ const CORES = [
   'control',
   'coordination',
   'audit',
+  'transactions',
   'store',
   'client',
   'backup',
@@ -92,6 +93,11 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
     core: true,
     imports: [...libs('io', 'json', 'wire', 'catalog', 'expression', 'query', 'transport'), 'cron-parser'],
   },
+  'libs/services/transactions': {
+    core: true,
+    imports: libs('io', 'wire', 'expression', 'query', 'transport'),
+    typeImports: libs('control'),
+  },
   'libs/services/audit': { core: true, imports: libs('io', 'wire', 'catalog', 'transport') },
   'libs/store': {
     core: true,
@@ -124,6 +130,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
         'transport',
         'control',
         'coordination',
+        'transactions',
         'audit',
       ),
       'eventsource-parser',
@@ -168,7 +175,18 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   },
   'libs/features/migrate': {
     core: true,
-    imports: libs('io', 'json', 'schema', 'index', 'wire', 'catalog', 'expression', 'query', 'client'),
+    imports: libs(
+      'io',
+      'json',
+      'schema',
+      'index',
+      'wire',
+      'catalog',
+      'expression',
+      'query',
+      'transactions',
+      'client',
+    ),
     nodeUnder: 'src/platform/',
   },
   // Runs in browsers too.

@@ -532,7 +532,7 @@ def test_the_error_of_a_statement_has_a_public_class(store: tuple[Client, str]) 
     db.keyspace(name, Bounds).set("a", Bounds(low=1, high=2))
     db.schemas.set(name, Bounds)
     with pytest.raises(SchemaStatementError):
-        db.execute(f"UPDATE {name} SET low = 'x' WHERE TRUE")
+        db.execute(f"UPDATE {name} SET low = 1.5 WHERE TRUE")
 
 
 def test_an_update_converts_the_fields_of_a_dataclass(store: tuple[Client, str]) -> None:

@@ -793,15 +793,15 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
 
   it('runs an UPDATE beyond its first page, and changes each row once after lost responses', async () => {
     await api('POST', 'keyspaces', { name: 'many' });
-    for (let first = 0; first < 1100; first += 100) {
-      const rows = Array.from({ length: 100 }, (_, i) => `('${first + i}', {n: 0})`);
+    for (let first = 0; first < 10_500; first += 500) {
+      const rows = Array.from({ length: 500 }, (_, i) => `('${first + i}', {n: 0})`);
       await api('POST', 'query', { query: `INSERT INTO many (_key, _value) VALUES ${rows.join()}` });
     }
     const lostPages = new Set<boolean>();
     await tab.page.route('**/gateway/query', async (route) => {
       const body = route.request().postData() ?? '';
       const isFirst = !body.includes('"cursor"');
-      if (!body.includes('UPDATE') || lostPages.has(isFirst)) return route.continue();
+      if (!body.includes('"atomic"') || lostPages.has(isFirst)) return route.continue();
       lostPages.add(isFirst);
       await route.fetch();
       return route.abort();
@@ -809,15 +809,16 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await tab.open(`?view=query&q=${encodeURIComponent('UPDATE many SET n = n + 1 WHERE TRUE')}`);
     await tab.press('Run');
     await tab.confirm('Run this UPDATE statement?', 'Run');
+    await tab.confirm('Change the rows in batches?', 'Run in batches');
     await tab.seen('Some rows may have been changed.');
     await tab.press('Continue the statement');
     await tab.seen('500 changed, in');
     await tab.seen('Some rows may have been changed.');
     await tab.press('Continue the statement');
-    await tab.seen('1,100 changed, in');
+    await tab.seen('10,500 changed, in');
     await tab.page.unroute('**/gateway/query');
     const query = 'SELECT COUNT(*) AS once FROM many WHERE n = 1';
-    expect(await api('POST', 'query', { query })).toMatchObject({ rows: [{ once: 1100 }] });
+    expect(await api('POST', 'query', { query })).toMatchObject({ rows: [{ once: 10_500 }] });
   });
 
   it('does not continue a statement in the successor of its keyspace', async () => {

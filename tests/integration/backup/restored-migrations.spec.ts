@@ -48,8 +48,7 @@ class World extends BackupCluster {
   migrate(added: Record<string, string> = {}, options: Partial<MigrateOptions> = {}): Promise<number> {
     const { clock } = this.backups;
     return migrate(this.client, readMigrations(readMigrationFiles(Object.assign(this.files, added))), {
-      sleep: (ms) => sleep(clock, ms),
-      wallMs: () => clock.wallMs(),
+      clock,
       random: new Prng(1),
       keyspace: 'history',
       ...options,

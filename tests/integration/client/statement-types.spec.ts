@@ -69,7 +69,9 @@ describe.each(WAYS)('types of statements through %s', (way) => {
       ['custmer IS NULL', 'did you mean customer?'],
     ]) {
       const refusal = { code: 'HF_QUERY_INVALID', detail: expect.stringContaining(reason) };
-      await expect(db.query(`DELETE FROM ${name} WHERE ${where}`, parameters)).rejects.toMatchObject(refusal);
+      await expect(db.query(`DELETE FROM ${name} WHERE ${String(where)}`, parameters)).rejects.toMatchObject(
+        refusal,
+      );
       await expect(
         db.keyspace(name).delete('late', { where: { text: where, parameters } }),
       ).rejects.toMatchObject(refusal);

@@ -37,7 +37,9 @@ it('commits one batch for each request of concurrent callers', async () => {
     callers.flatMap((caller) => Array.from({ length: 510 }, (_, i) => `${caller}/${i}`)),
   );
   const results = await Promise.all(
-    callers.map((caller) => db.query(`UPDATE shared SET n = n + 1 WHERE _key LIKE '${caller}/%'`).changes()),
+    callers.map((caller) =>
+      db.query(`UPDATE shared SET n = n + 1 WHERE _key LIKE '${caller}/%'`, [], { atomic: false }).changes(),
+    ),
   );
   expect(results).toMatchObject(callers.map(() => ({ changed: 510, atomic: false })));
   expect(await summarize('shared')).toEqual({ least: 1, most: 1, commits: 2 * callers.length });
@@ -67,7 +69,9 @@ it('finishes a change whose first batches lose more responses than the transport
   await once(proxy.listen(0, '127.0.0.1'), 'listening');
   const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`;
   await using unlucky = await connect(url, { token: cluster.rootKey });
-  const changes = await unlucky.query('UPDATE lost SET n = n + 1 WHERE TRUE', [], { pageSize: 2 }).changes();
+  const changes = await unlucky
+    .query('UPDATE lost SET n = n + 1 WHERE TRUE', [], { pageSize: 2, atomic: false })
+    .changes();
   expect([changes.changed, responses]).toEqual([5, 2 * LOST_RESPONSES + 3]);
   expect(await summarize('lost')).toEqual({ least: 1, most: 1, commits: 3 });
 });

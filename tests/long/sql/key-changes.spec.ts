@@ -13,6 +13,7 @@ import { SchemaCache } from '@holdfast/control';
 import { decodeUtf8, keyspaceId, Prng, randomChance, randomInteger, randomPick, utf8 } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
 import { QueryCoordinator, type StatementRequest, type StatementRunner } from '@holdfast/query';
+import { ChangeRunner } from '@holdfast/transactions';
 import { SimDisk } from '@holdfast/sim';
 import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
 import { createLogger } from '@holdfast/telemetry';
@@ -77,7 +78,11 @@ class Store extends BackupCluster {
       this.client.submit(operation, sink, tag);
     };
     const transport = { clock, submit, deadlineMs: 5_000, parts: () => undefined } as unknown as Transport;
-    this.#runner = new QueryCoordinator(transport, clock, { plans, schemas: new SchemaCache(transport) });
+    this.#runner = new QueryCoordinator(transport, clock, {
+      plans,
+      schemas: new SchemaCache(transport),
+      committer: new ChangeRunner(transport, new Prng(1)),
+    });
     this.#auditor = this.#startAuditor();
   }
 

@@ -20,7 +20,7 @@ import {
 import type { DirectClient } from '@holdfast/client/direct';
 import { listNames, type NamesRequest } from '@holdfast/coordination';
 import { compareBytes, EMPTY_BYTES, keyspaceId, utf8 } from '@holdfast/io';
-import { Checkpoint } from '@holdfast/migrate';
+import { Checkpoint } from '@holdfast/transactions';
 import { HoldfastError, keyspaceNotFound, OpKind } from '@holdfast/wire';
 import type { LockFigures, NamedPage, QueueFigures, QueueRates } from '../dashboard/messages.ts';
 

@@ -39,6 +39,7 @@ interface QueryOptions extends ConnectionOptions, ReadOptions {
   readonly idempotencyKey?: string;
   readonly format?: Format;
   readonly atomic: boolean;
+  readonly cursor?: string;
 }
 
 /** Size of one write of formatted rows, in characters. */
@@ -65,15 +66,20 @@ export function addQueryCommand(program: Command, output: Output): void {
     .argument('[statement]', 'SELECT, INSERT, UPDATE, DELETE or EXPLAIN')
     .argument('[parameters...]', 'values of $1, $2 and so on: JSON, and what is no JSON is text')
     .option('--idempotency-key <key>', 'change each row once, however often this is sent', nonEmpty)
-    .option('--no-atomic', 'change the rows in batches, so that the search can take longer than the deadline')
+    .option('--no-atomic', 'change the rows in batches, each of which is a transaction')
+    .option('--cursor <cursor>', 'continue a change in batches that has stopped', nonEmpty)
     .addOption(
       new Option('--format <format>', 'write the rows for other programs, not as a table')
         .choices(FORMATS)
         .conflicts('json'),
     )
     .action(async (text: string | undefined, parameters: readonly string[], options: QueryOptions) => {
-      if (text === undefined && options.idempotencyKey !== undefined)
-        throw new UsageError('--idempotency-key belongs to one statement: give that as an argument');
+      for (const [name, value] of [
+        ['--idempotency-key', options.idempotencyKey],
+        ['--cursor', options.cursor],
+      ])
+        if (text === undefined && value !== undefined)
+          throw new UsageError(`${name} belongs to one statement: give that as an argument`);
       await using client = await openClient(options);
       const runner = new StatementPrinter(client, options, output);
       if (text === undefined) await prompt(client, runner, output);
@@ -234,14 +240,16 @@ class StatementPrinter {
         if (written.length >= WRITE_CHARS) flush();
       });
     let changes: ChangedRows | undefined;
-    let cursor: string | undefined;
+    let { cursor } = this.#options;
     let rows = 0;
+    let stoppedAt: string | undefined;
     const warned = new Set<string>();
     do {
       const page = await source.page({ ...options, text, parameters, cursor }).catch((error: unknown) => {
         // The outcome of this error is that of one page.
         if (changes === undefined || !(error instanceof HoldfastError)) throw error;
         this.#changes(changes);
+        if (error.outcome === 'not_applied') this.#noteCursor(cursor);
         throw new StatementError(changes, error);
       });
       for (const warning of page.warnings ?? []) {
@@ -256,12 +264,13 @@ class StatementPrinter {
         return await this.#awaitOutput(undefined, true);
       }
       const names = page.columns?.map(({ name }) => name) ?? [];
-      if (cursor === undefined) documents?.declare(names);
+      if (cursor === this.#options.cursor) documents?.declare(names);
       rows += page.rows.length;
       if (documents === undefined) this.#rows(page.rows, names, table);
       else this.#add(page, documents);
       flush();
       if (page.changes !== undefined) changes = sumOfChanges(changes, page.changes);
+      stoppedAt = page.changes && (page.changes.failed > 0 ? cursor : page.cursor);
       ({ cursor } = page);
       if (cursor !== undefined) await this.#awaitOutput(changes, false);
     } while (cursor !== undefined && signal?.aborted !== true);
@@ -271,7 +280,12 @@ class StatementPrinter {
     if (changes !== undefined && rows === 0) this.#changes(changes);
     else if (this.#output.interactive) this.#output.note(formatCount(rows));
     if (cursor !== undefined) this.#output.note('the statement was interrupted before its last row');
+    this.#noteCursor(stoppedAt);
     await this.#awaitOutput(changes, cursor === undefined);
+  }
+
+  #noteCursor(cursor: string | undefined): void {
+    if (cursor !== undefined) this.#output.note(`to continue, run it again with --cursor=${cursor}`);
   }
 
   /** @throws UsageError, or ClusterError with the outcome `applied` for a statement that changes rows */

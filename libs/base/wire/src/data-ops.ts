@@ -235,7 +235,8 @@ export function isOfInterval(kind: number): boolean {
 /** The limit for the value of an operation or a step, in bytes. */
 export function valueBytesLimit(kind: number, patchFlags?: number): number {
   if (isPatchedPut(patchFlags)) return PATCHED_PUT_BYTES_MAX;
-  if (kind === OpKind.transaction) return TRANSACTION_BYTES_MAX;
+  // A query inside a transaction has the keys of its pending writes.
+  if (kind === OpKind.transaction || kind === OpKind.query) return TRANSACTION_BYTES_MAX;
   return kind === OpKind.restoreRows ? RESTORED_ROWS_BYTES_MAX : VALUE_BYTES_MAX;
 }
 

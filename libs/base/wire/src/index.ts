@@ -322,3 +322,4 @@ export { describeViolation, type SchemaViolation, shortenViolation } from './sch
 export { atStep, describeFailedStep, describeRow, nameFailedRow, readFailedStep } from './failed-step.ts';
 export * from './limits.ts';
 export { RESTORING_DETAIL } from './errors.ts';
+export { isErrorCode, isVerdict, parseErrorCode } from './error-codes.ts';

@@ -69,7 +69,7 @@ export type { Activity } from './api/coordination/session.ts';
 export type { MessageHandler, Worker, WorkOptions } from './api/coordination/worker.ts';
 export type { NewSchedule, Schedule, Schedules } from './api/coordination/schedules.ts';
 export type { GatewayClient } from './api/gateway-client.ts';
-export type { Transaction } from './api/interaction.ts';
+export type { Transaction } from './api/transaction.ts';
 export type { TransactionKeys } from './api/transaction-keys.ts';
 export type { Bounds } from './api/interval.ts';
 export type { Keyspace } from './api/keyspace.ts';
@@ -92,7 +92,17 @@ export type {
 } from './api/options.ts';
 export type { Query, QueryPage } from './api/query/query.ts';
 export { sql, type Statement } from './api/query/sql-template.ts';
-export { StatementError, UnreadableRowsError } from './api/query/statement-error.ts';
+export { UnreadableRowsError } from './api/query/unreadable-rows.ts';
+export {
+  findOperation,
+  LIST_STATEMENTS_MAX,
+  type ListFailure,
+  type ListPagesRequest,
+  type ListRequest,
+  type ListResult,
+  type RowBounds,
+  StatementError,
+} from '@holdfast/transactions';
 export {
   ExpectationError,
   type ExpectedStatement,
@@ -125,13 +135,7 @@ export {
   encodeFieldCondition,
   LANGUAGE_WORDS,
   type ChangedRows,
-  findOperation,
   type GrantedRows,
-  LIST_STATEMENTS_MAX,
-  type ListFailure,
-  type ListPagesRequest,
-  type ListRequest,
-  type ListResult,
   PARAMETER_TYPES,
   type ParameterType,
   type ResultColumn,
@@ -139,7 +143,6 @@ export {
   PARAMETERS_MAX as STATEMENT_PARAMETERS_MAX,
   type PlanStep,
   QUERY_CHARS_MAX as STATEMENT_CHARS_MAX,
-  type RowBounds,
   STATEMENT_ROWS_MAX,
   type StatementPage,
   type StatementRequest,

@@ -9,7 +9,7 @@ export {
   type Update,
 } from './apply/row-update.ts';
 export {
-  ATOMIC_ROWS_MAX,
+  KEY_WRITE_ROWS_MAX,
   type Change,
   CHANGE_PROGRAM,
   FIELDS_MAX,

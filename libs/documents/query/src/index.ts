@@ -34,21 +34,9 @@ export { type CoordinatorOptions, QueryCoordinator } from './coordinator/query-c
 export { encodeStatementCursor } from './coordinator/statement-cursor.ts';
 export { applyStep, type Content, isRelativeStep } from './change/pending-steps.ts';
 export { listParameterStrings } from './coordinator/transaction-view.ts';
-export {
-  checkList,
-  isWritingList,
-  LIST_STATEMENTS_MAX,
-  type ListedResult,
-  type ListedStatement,
-  type ListEnding,
-  type ListFailure,
-  type ListPagesRequest,
-  type ListRequest,
-  type ListResult,
-  type ListRunner,
-  type RowBounds,
-} from './coordinator/statement-list.ts';
-export { findOperation, generateStatementKey } from './coordinator/statement-record.ts';
+export type { Change, ChangeCommitter, Evaluation } from './coordinator/change.ts';
+export type { Committed, SavedResult } from './coordinator/change-result.ts';
+export { ATOMIC_ROWS_MAX, BATCH_ROWS_MAX, ExcessError } from './language/atomic-limits.ts';
 export {
   type ChangedRows,
   type GrantedRows,
@@ -67,7 +55,7 @@ export { SpanRecorder } from './execute/read-spans.ts';
 export type { EntryCursor, RowCursor, RowTally, Source } from './execute/source.ts';
 export { LANGUAGE_WORDS } from './language/language-words.ts';
 export { listKeyspaceNames } from './language/keyspace-names.ts';
-export { classifyStatement, isUpdateOrDelete, parseQuery } from './language/parse-query.ts';
+export { classifyStatement, isUpdateOrDelete, isWriting, parseQuery } from './language/parse-query.ts';
 export { QueryError } from './language/query-error.ts';
 export { QUERY_CHARS_MAX, TEXT_STEPS, TokenStream } from './language/token-stream.ts';
 export { type Token, tokenize } from './language/token.ts';

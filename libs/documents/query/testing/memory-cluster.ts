@@ -9,7 +9,9 @@ import {
   type RangeId,
   revision,
   utf8,
+  Prng,
 } from '@holdfast/io';
+import { ChangeRunner } from '@holdfast/transactions';
 import type { Operation, OpResult, RangePart, Transport } from '@holdfast/transport';
 import { HoldfastError, OpKind } from '@holdfast/wire';
 import { createDefinition } from '@holdfast/schema';
@@ -88,6 +90,7 @@ export class MemoryCluster {
     };
     this.#coordinator = new QueryCoordinator(transport as Transport, clock as unknown as Clock, {
       schemas: { get: ({ keyspace }) => this.#findSchema(String(keyspace)), forget: () => undefined },
+      committer: new ChangeRunner({ ...transport, clock } as unknown as Transport, new Prng(1)),
     });
   }
 

@@ -7,7 +7,7 @@ import { decodeKeyspaceRecord, governanceKey, KEYSPACE_RECORDS, SYSTEM_KEYSPACE_
 import { type KeyspaceInfo, readInterval } from '@holdfast/client';
 import { base64Url, keyspaceId, pureKernels, toHex, utf8 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
-import { Checkpoint, type Effects, isUnchangedSince, putJson } from './checkpoint.ts';
+import { Checkpoint, type Effects, isUnchangedSince, putJson } from '@holdfast/transactions';
 import type { MigrationRecord } from './history.ts';
 import type { MigrationClient } from './migration-client.ts';
 import type { Migration } from './migration-files.ts';

@@ -1,5 +1,5 @@
 import type { KeyspaceInfo } from '@holdfast/client';
-import { Checkpoint, type Effects, joinEffects } from './checkpoint.ts';
+import { Checkpoint, type Effects, joinEffects } from '@holdfast/transactions';
 import { Governance, listChangedTargets, type Snapshot } from './governance.ts';
 import type { MigrationRecord } from './history.ts';
 import type { MigrationClient } from './migration-client.ts';

@@ -1,6 +1,6 @@
 import { RECORDS_FILE } from '@holdfast/client';
 import { badRequest } from '@holdfast/wire';
-import type { BatchProgress } from './batches.ts';
+import type { BatchProgress } from '@holdfast/transactions';
 import type { Migration } from './migration-files.ts';
 import type { Action, Step } from './migration-step.ts';
 

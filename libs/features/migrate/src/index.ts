@@ -1,8 +1,5 @@
-export { BATCH_KEYS_MAX } from './batch-size.ts';
-export { type BatchProgress, checkChange, runInBatches } from './batches.ts';
 export { listUsedKeys } from '@holdfast/query';
 export { compareDeclaration } from './generate/compare.ts';
-export { Checkpoint } from './checkpoint.ts';
 export { applyDefinition } from './definitions.ts';
 export { isKeyspaceStatement, parseKeyspaceStatement } from './keyspace-statement.ts';
 export { listMigrations, migrate } from './migrate.ts';

@@ -1,13 +1,11 @@
 import type { ApplyMigrationsOptions } from '@holdfast/client';
-import type { Random } from '@holdfast/io';
+import type { Clock, Random } from '@holdfast/io';
 import type { Migration } from './migration-files.ts';
 
 /** The settings of a run, with its clock and its randomness. */
 export interface MigrateOptions extends Omit<ApplyMigrationsOptions, 'keyspace'> {
   readonly keyspace: string;
-  readonly sleep: (delayMs: number) => Promise<void>;
-  /** Milliseconds since 1970. */
-  readonly wallMs: () => number;
+  readonly clock: Clock;
   readonly random: Random;
   /** Awaited between two pieces of work, so that a caller stays within its rate limits. */
   readonly pace?: () => Promise<void>;

@@ -1,3 +1,4 @@
+import { sleep } from '@holdfast/io';
 import type { MigrationState } from '@holdfast/client';
 import { HoldfastError, OpKind } from '@holdfast/wire';
 import { refuseChangedSchemas } from './base-schemas.ts';
@@ -39,8 +40,8 @@ export async function migrate(
   migrations: readonly Migration[],
   options: MigrateOptions,
 ): Promise<number> {
-  const { keyspace, waitMs = Number.POSITIVE_INFINITY, signal, sleep, wallMs, onEvent } = options;
-  const untilMs = wallMs() + waitMs;
+  const { keyspace, waitMs = Number.POSITIVE_INFINITY, signal, clock, onEvent } = options;
+  const untilMs = clock.monotonicMs() + waitMs;
   let history = await readHistory(client, keyspace, migrations);
   let due = planRun(migrations, history, options);
   const follower = new Follower(due, onEvent);
@@ -48,9 +49,9 @@ export async function migrate(
     if (signal?.aborted === true) throw new HoldfastError('HF_CANCELLED', { cause: signal.reason });
     await using lock = await tryLock(client, history);
     if (lock === undefined) {
-      if (wallMs() >= untilMs) throw busyError();
+      if (clock.monotonicMs() >= untilMs) throw busyError();
       if (isFirst) onEvent?.({ kind: 'waiting' });
-      await sleep(FOLLOW_MS);
+      await sleep(clock, FOLLOW_MS);
       await options.pace?.();
     }
     history = await readHistory(client, keyspace, migrations);

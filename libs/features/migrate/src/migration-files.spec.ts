@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest';
-import { checkChange } from './batches.ts';
+import { checkChange } from '@holdfast/transactions';
 import { type MigrationRecord, toStatementRecord } from './history.ts';
 import { readMigrations } from './migration-files.ts';
 import { planRun } from './plan.ts';

@@ -3,7 +3,7 @@ import { CostError } from '@holdfast/expression';
 import { base64Url, pureKernels, utf8 } from '@holdfast/io';
 import { findChangedKeyspaces, parseIndexStatement, QueryError, tokenize } from '@holdfast/query';
 import { badRequest, HoldfastError } from '@holdfast/wire';
-import { checkChange } from './batches.ts';
+import { checkChange } from '@holdfast/transactions';
 import { parseKeyspaceStatement } from './keyspace-statement.ts';
 import type { Action, Step } from './migration-step.ts';
 import { describeInFile, type Part, splitMigration } from './migration-text.ts';

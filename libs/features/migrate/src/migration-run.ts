@@ -1,6 +1,7 @@
+import { sleep } from '@holdfast/io';
 import type { Lock } from '@holdfast/client';
 import { HoldfastError } from '@holdfast/wire';
-import { type BatchProgress, runInBatches } from './batches.ts';
+import { type BatchProgress, runInBatches } from '@holdfast/transactions';
 import { GovernedRecord, type RunState } from './governed-record.ts';
 import { applyDefinition } from './definitions.ts';
 import {
@@ -110,7 +111,7 @@ export class MigrationRun {
   }
 
   async #change(current: Current, position: number): Promise<number> {
-    const { sleep, random, pace, onEvent } = this.#options;
+    const { clock, random, pace, onEvent } = this.#options;
     const { migration, checkpoint } = current;
     const step = migration.steps[position];
     const following = migration.steps.slice(position + 1).map(({ digest }) => digest);
@@ -118,7 +119,7 @@ export class MigrationRun {
       withStatement(current, position, { state: 'begun', progress, following });
     const { changed } = await runInBatches({
       client: this.#client,
-      sleep,
+      clock,
       random,
       text: step.text,
       parameters: [],
@@ -151,7 +152,7 @@ export class MigrationRun {
       await this.#options.pace?.();
       this.#checkStop();
     };
-    const pause = (): Promise<void> => this.#options.sleep(POLL_MS).then(betweenPages);
+    const pause = (): Promise<void> => sleep(this.#options.clock, POLL_MS).then(betweenPages);
     const fenced = { fence: this.#lock };
     try {
       await applyDefinition(step, { client: this.#client, fenced, isRepeated, pause, betweenPages });
@@ -180,7 +181,7 @@ export class MigrationRun {
   }
 
   #now(): string {
-    return new Date(this.#options.wallMs()).toISOString();
+    return new Date(this.#options.clock.wallMs()).toISOString();
   }
 }
 

@@ -1,7 +1,7 @@
 import { readInterval } from '@holdfast/client';
 import { decodeUtf8, equalBytes, utf8 } from '@holdfast/io';
 import { badRequest, hasCode, HoldfastError } from '@holdfast/wire';
-import { Checkpoint } from './checkpoint.ts';
+import { Checkpoint } from '@holdfast/transactions';
 import { Governance, isUpgradedCluster, listTargets, type Snapshot } from './governance.ts';
 import type { Migration } from './migration-files.ts';
 import type { MigrationRecord } from './history.ts';

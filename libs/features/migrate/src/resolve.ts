@@ -1,7 +1,7 @@
 import type { MigrationState, Resolution } from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
 import { badRequest } from '@holdfast/wire';
-import { type Effects, isUnchangedSince, joinEffects, putJson } from './checkpoint.ts';
+import { type Effects, isUnchangedSince, joinEffects, putJson } from '@holdfast/transactions';
 import { listChangedTargets } from './governance.ts';
 import { checkFiles, type MigrationRecord, toStatementRecord } from './history.ts';
 import type { MigrateOptions } from './migrate-options.ts';
@@ -27,11 +27,11 @@ type Mark = (typeof MARKS)[number];
 export async function resolveMigrations(
   client: MigrationClient,
   migrations: readonly Migration[],
-  options: Resolution & Pick<MigrateOptions, 'keyspace' | 'wallMs'>,
+  options: Resolution & Pick<MigrateOptions, 'keyspace' | 'clock'>,
 ): Promise<readonly MigrationState[]> {
   const { keyspace } = options;
   refuseUseOfRecords(migrations, keyspace);
-  const now = new Date(options.wallMs()).toISOString();
+  const now = new Date(options.clock.wallMs()).toISOString();
   const plan = (history: History): Effects => {
     const written = planResolution(listEntries(migrations, history), options, now);
     const result = new Map([...history.records, ...written].map((record) => [record.version, record]));

@@ -16,6 +16,7 @@ export { ProblemFilter } from './problems/problem-filter.ts';
 export { replyProblem } from './problems/problem-reply.ts';
 export { describeModules, Endpoint, Resource } from './openapi/controller-api.ts';
 export {
+  ExtendedError,
   toHoldfastError,
   type MayRead,
   type Problem,

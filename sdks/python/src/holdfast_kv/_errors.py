@@ -72,6 +72,7 @@ class HoldfastError(Exception):
         self.violation = violation
         self.request_id = request_id
         self.retry_after_ms = retry_after_ms
+        self._changes: dict[str, Any] | None = None
 
     def __str__(self) -> str:
         suffix = "" if self.outcome == "not_applied" else f" (outcome: {self.outcome})"
@@ -177,4 +178,5 @@ def parse_problem(problem: dict[str, Any], retry_after_ms: int = 0) -> HoldfastE
     if isinstance(error, ExpectationError):
         error.statement, error.count = problem["statement"], problem.get("count", 0)
         error.failures = parse_failures(problem.get("changes", {}))
+    error._changes = problem.get("changes")
     return error

@@ -201,7 +201,7 @@ class Changes:
     For `CREATE INDEX` and `DROP INDEX`, `rows` has one row with the `name` and the `state` of the index.
     A build can still fail while the state is `building`: call `indexes.wait_until_ready`.
 
-    A large `UPDATE` or `DELETE` is not `atomic`: it commits batches in key order, and stops at the first one
+    With `atomic=False`, an `UPDATE` or `DELETE` commits batches in key order, and stops at the first one
     with a failed row. `through` is the greatest key that they have committed.
     """
 
@@ -250,9 +250,11 @@ class StatementError(HoldfastError):
     They lack the rows of a batch whose request has failed, which may have been changed too.
 
     The outcome is `not_applied` only if no row was changed; after a partial change, it is `unknown`.
+    If the last batch has certainly changed nothing, `execute` continues there with its `cursor`.
     """
 
     changes: Changes
+    cursor: str | None
 
 
 class UniqueStatementError(StatementError, UniqueViolationError):
@@ -266,7 +268,9 @@ class SchemaStatementError(StatementError, SchemaViolationError):
 _STATEMENT_CLASSES = {"HF_NOT_UNIQUE": UniqueStatementError, "HF_SCHEMA_VIOLATION": SchemaStatementError}
 
 
-def statement_error(changes: Changes, cause: HoldfastError | None) -> StatementError:
+def statement_error(
+    changes: Changes, cause: HoldfastError | None, cursor: str | None = None
+) -> StatementError:
     has_further = cause is not None and cause.outcome != "not_applied"
     outcome: Outcome = "unknown" if changes.changed or has_further else "not_applied"
     unnamed = RowFailure(None, "HF_INTERNAL", "the response names no row", None)
@@ -282,6 +286,7 @@ def statement_error(changes: Changes, cause: HoldfastError | None) -> StatementE
     )
     error.retryable = False
     error.changes = changes
+    error.cursor = None if has_further else cursor
     return error
 
 

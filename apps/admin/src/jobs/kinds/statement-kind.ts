@@ -1,5 +1,5 @@
-import { base64Url, type Clock, fromBase64, type Random, sleep } from '@holdfast/io';
-import { BATCH_KEYS_MAX, type BatchProgress, checkChange, runInBatches } from '@holdfast/migrate';
+import { base64Url, type Clock, fromBase64, type Random } from '@holdfast/io';
+import { BATCH_KEYS_MAX, type BatchProgress, checkChange, runInBatches } from '@holdfast/transactions';
 import { badRequest, HoldfastError, KEY_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
 import type { JobKind } from './job-kind.ts';
@@ -74,7 +74,7 @@ export function statementKind(clock: Clock, random: Random): JobKind<z.output<ty
       }
       const { changed } = await runInBatches({
         client,
-        sleep: (delayMs) => sleep(clock, delayMs),
+        clock,
         random,
         text: context.parameters.query,
         parameters: [],

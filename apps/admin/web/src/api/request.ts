@@ -1,4 +1,4 @@
-import type { Problem as ProblemShape } from '@holdfast/transport/http-api';
+import type { Problem as ProblemShape, QueryResult } from '@holdfast/transport/http-api';
 import { toBase64url } from '../data/key-name.ts';
 import { isRefused, key } from './session.ts';
 
@@ -10,7 +10,8 @@ export interface Violation {
 }
 
 /** The used members of a problem document. */
-export type Problem = Partial<Omit<ProblemShape, 'code'>> & { readonly code?: string };
+export type Problem = Partial<Omit<ProblemShape, 'code' | 'changes'>> &
+  Pick<QueryResult, 'changes'> & { readonly code?: string };
 
 /** A failed request, with the text of its problem document (RFC 9457). */
 export class RequestError extends Error {
@@ -20,10 +21,12 @@ export class RequestError extends Error {
   readonly outcome: string;
   readonly isRetryable: boolean;
   readonly violation: Violation | undefined;
+  /** Of a statement that has failed for a row. */
+  readonly changes: Problem['changes'];
 
   constructor(
     status: number,
-    { title, detail, code = '', outcome = 'unknown', retryable = false, violation }: Problem,
+    { title, detail, code = '', outcome = 'unknown', retryable = false, violation, changes }: Problem,
   ) {
     super([title, detail].filter((part) => part !== undefined).join(': ') || `status ${status}`);
     this.status = status;
@@ -31,6 +34,7 @@ export class RequestError extends Error {
     this.outcome = outcome;
     this.isRetryable = retryable;
     this.violation = violation;
+    this.changes = changes;
   }
 }
 

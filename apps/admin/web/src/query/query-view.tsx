@@ -53,6 +53,12 @@ const ABANDON = {
   action: 'Abandon',
 };
 
+const IN_BATCHES = {
+  title: 'Change the rows in batches?',
+  text: 'The statement is too large for one transaction, and has changed nothing. Each batch is a transaction of its own, so an error leaves the earlier ones applied.',
+  action: 'Run in batches',
+};
+
 /** What follows the error of a change. */
 const OUTCOMES = {
   statement: { unknown: '. Some rows may have been changed.', notApplied: '' },
@@ -77,10 +83,10 @@ effect(() => {
 
 /** Runs the remaining pages of a change. It stops only between pages, so that their counts are not lost. */
 async function finishChange(begun: Result, stopped: AbortSignal): Promise<void> {
-  const { statement, identity, check } = begun;
+  const { statement, identity, check, atomic } = begun;
   for (let shown = begun; shown.isUnfinished === true && !stopped.aborted;) {
     const startedMs = performance.now();
-    const page = await fetchBatch(statement, { cursor: shown.cursor, identity }, stopped);
+    const page = await fetchBatch(statement, { cursor: shown.cursor, identity, atomic }, stopped);
     // Another statement has been started, or the user has signed out.
     if (result.peek() !== shown) return;
     const ms = shown.ms + performance.now() - startedMs;
@@ -89,6 +95,7 @@ async function finishChange(begun: Result, stopped: AbortSignal): Promise<void> 
       statement,
       identity,
       check,
+      atomic,
       ms,
       isUnfinished: page.cursor !== undefined,
     };
@@ -101,14 +108,19 @@ async function beginChange(
   statement: string,
   check: () => Promise<void>,
   stopped: AbortSignal,
+  atomic?: false,
 ): Promise<void> {
-  const begun = { rows: [], statement, identity: once(), check, ms: 0, isUnfinished: true };
+  const begun = { rows: [], statement, identity: once(), check, atomic, ms: 0, isUnfinished: true };
   result.value = begun;
   try {
     await finishChange(begun, stopped);
   } catch (error) {
     if (result.peek() === begun && !mayHaveApplied(error)) result.value = undefined;
-    throw error;
+    const needsBatches =
+      atomic === undefined && !mayHaveApplied(error) && describeError(error).includes('set atomic to false');
+    if (!needsBatches || !(await ask({ ...IN_BATCHES, code: statement }))) throw error;
+    await check();
+    return beginChange(statement, check, stopped, false);
   }
 }
 

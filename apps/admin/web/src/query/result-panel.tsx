@@ -18,6 +18,8 @@ export interface Result extends StatementResult {
   /** Of a change: the header with its idempotency key, and the check that its keyspace has not been replaced. */
   readonly identity?: Readonly<Record<string, string>> | undefined;
   readonly check?: (() => Promise<void>) | undefined;
+  /** The user has agreed to batches. */
+  readonly atomic?: false | undefined;
   /** The duration of the first page of a query, or of all pages of a change. */
   readonly ms: number;
   /** A change has a further page: the one at `cursor`, or its first one. */

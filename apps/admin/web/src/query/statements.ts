@@ -21,6 +21,7 @@ export interface ResultPage extends Pick<QueryResult, 'changes' | 'cursor' | 'wa
 
 interface PageOptions {
   readonly cursor?: string | undefined;
+  readonly atomic?: false | undefined;
   readonly limit?: number;
   readonly signal?: AbortSignal;
   /** The idempotency key of a statement that changes rows. All its pages have the same one. */
@@ -29,14 +30,14 @@ interface PageOptions {
 
 /** Runs a statement up to its next page with a result. A statement that changes data is sent once. @throws RequestError */
 export async function fetchPage(query: string, options: PageOptions = {}): Promise<ResultPage> {
-  const { limit = PAGE_ROWS, signal, identity } = options;
+  const { limit = PAGE_ROWS, signal, identity, atomic } = options;
   const isChange = changesData(query);
   for (let { cursor } = options; ;) {
     const response = await request('v1/gateway/query', {
       method: 'POST',
       isRead: !isChange,
       headers: { 'content-type': 'application/json', ...(changesRows(query) && identity) },
-      body: JSON.stringify(isChange ? { query, cursor } : { query, limit, cursor }),
+      body: JSON.stringify(isChange ? { query, cursor, atomic } : { query, limit, cursor }),
       ...(signal !== undefined && { signal }),
     });
     const text = await response.text();
@@ -78,6 +79,8 @@ export async function fetchBatch(
     try {
       return await fetchPage(query, options);
     } catch (error) {
+      if (error instanceof RequestError && error.changes !== undefined)
+        return { rows: [], changes: error.changes };
       const isTransient = error instanceof RequestError && error.isRetryable;
       if (!isTransient || options.cursor === undefined || performance.now() > endsAtMs) throw error;
       await new Promise((resolve) => setTimeout(resolve, BATCH_RETRY_MS.delay));

@@ -6,6 +6,7 @@ import { fromJsonForm } from '@holdfast/coordination';
 import { Endpoint, Resource, toHoldfastError, toProblem } from '@holdfast/http';
 import { type Json, parameter, ref, REQUEST_ID, success, text, toJsonSchema } from '@holdfast/http/openapi';
 import { Prng } from '@holdfast/io';
+import { SystemClock } from '@holdfast/io-node';
 import {
   listMigrations,
   migrate,
@@ -107,8 +108,7 @@ export class MigrationController {
           onEvent,
           onCompleted: ({ version }) =>
             context.noteChange({ action: 'migration.apply', resource: String(version) }),
-          sleep: (delayMs) => sleep(delayMs),
-          wallMs: () => Date.now(),
+          clock: new SystemClock(),
           random: new Prng(randomInt(2 ** 32)),
           async pace() {
             while (context.debtMs > 0 && signal?.aborted !== true)
@@ -199,7 +199,7 @@ export class MigrationController {
     @Res({ passthrough: true }) reply: FastifyReply,
   ): Promise<string> {
     markAdministrative(request, keyspace);
-    const options = { ...marks, keyspace, wallMs: () => Date.now() };
+    const options = { ...marks, keyspace, clock: new SystemClock() };
     const migrations = await resolveMigrations(
       openClient(request),
       await parseFiles(request, files),

@@ -1,6 +1,5 @@
 import { RequireToken } from '@holdfast/access';
-import { ExpectationError } from '@holdfast/client';
-import { Endpoint, Resource, toProblem } from '@holdfast/http';
+import { Endpoint, Resource } from '@holdfast/http';
 import { header, parameter, ref, REQUEST_ID, success } from '@holdfast/http/openapi';
 import { HoldfastError } from '@holdfast/wire';
 import { Controller, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
@@ -12,7 +11,7 @@ import { withOutcome } from '../../core/reply-sink.ts';
 import { CURSOR_SECRET } from '../../core/tokens.ts';
 import { replyWhole } from '../../core/whole-reply.ts';
 import { DEADLINE, IDEMPOTENCY, REPLAYED_HEADER, WRITE_PROBLEMS } from '../openapi/parts.ts';
-import { executeList, LIST_BODY, type ListBody, type ListResponse, listSchema } from './list-execution.ts';
+import { executeList, LIST_BODY, type ListBody, listSchema } from './list-execution.ts';
 import { LIST_SCHEMAS } from './statement-docs.ts';
 
 const SNAPSHOT = parameter('query', 'revision', 'Only with `transaction`: its snapshot.', {
@@ -52,15 +51,7 @@ export class ListController {
     @Req() request: FastifyRequest,
     @Res() reply: FastifyReply,
   ): Promise<void> {
-    let response: ListResponse;
-    try {
-      response = await executeList(request, body, this.secret);
-    } catch (error) {
-      if (!(error instanceof ExpectationError)) throw error;
-      const { statement, count, changes } = error;
-      const problem = { ...toProblem(error, request.id), statement, count, changes };
-      return void reply.code(problem.status).type('application/problem+json').send(JSON.stringify(problem));
-    }
+    const response = await executeList(request, body, this.secret);
     try {
       getRequestContext(request).holdLarge(response.body.length);
     } catch (error) {

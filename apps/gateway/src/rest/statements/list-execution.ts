@@ -7,6 +7,7 @@ import {
   type StatementRunner,
 } from '@holdfast/client';
 import { fromJsonForm, MESSAGES_MAX } from '@holdfast/coordination';
+import { ExtendedError } from '@holdfast/http';
 import { badRequest, Consistency, type Outcome } from '@holdfast/wire';
 import { z } from 'zod';
 import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
@@ -68,7 +69,7 @@ export type ListBody = z.output<typeof listSchema>;
 /** How that body is parsed. */
 export const LIST_BODY = { bytesMax: STATEMENT_BODY.bytesMax, rawMembers: TRANSACTION_BODY.rawMembers };
 
-export interface ListResponse {
+interface ListResponse {
   /** Names and values, alternating. */
   readonly fields: readonly string[];
   readonly body: Buffer;
@@ -78,7 +79,7 @@ export interface ListResponse {
 /** A result whose members other than `rows` are ready for the response. */
 type FormattedResult = Pick<StatementPage, 'rows'> & Readonly<Record<string, unknown>>;
 
-/** Runs a list of statements, and charges it. @throws HoldfastError, which can be an `ExpectationError` */
+/** Runs a list of statements, and charges it. @throws HoldfastError */
 export async function executeList(
   request: ApiRequest,
   body: ListBody,
@@ -114,7 +115,7 @@ export async function executeList(
       (runner) => charging(runner, exchange),
       ({ success }) => exchange.spendOperations(success.length),
     );
-    if ('failure' in result) throw new ExpectationError(result.failure);
+    if ('failure' in result) throw new ExtendedError(new ExpectationError(result.failure), result.failure);
     const isApplied = enqueue.length > 0 || result.results.some(({ changes }) => changes !== undefined);
     const { fields, body: bytes } = format(request, result.results, result.revision);
     const replayed = result.replayed ? ['Idempotent-Replayed', 'true'] : [];

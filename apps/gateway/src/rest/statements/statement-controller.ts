@@ -1,5 +1,5 @@
 import { markAdministrative, RequireToken } from '@holdfast/access';
-import { StatementError, type StatementPage, sumOfChanges } from '@holdfast/client';
+import type { StatementPage } from '@holdfast/client';
 import { Endpoint, toHoldfastError, toProblem, Resource } from '@holdfast/http';
 import { header, ref, REQUEST_ID, success } from '@holdfast/http/openapi';
 import { HoldfastError } from '@holdfast/wire';
@@ -38,7 +38,7 @@ export class StatementController {
     operationId: 'query',
     summary: 'Run a statement',
     description:
-      'A subset of SQL over JSON values. Rows are an object each; with `Accept: application/x-ndjson` they come as lines, all of them, and `{"end": …}` behind the last. With an `Idempotency-Key`, INSERT, UPDATE and DELETE change each row once. `Holdfast-Fence` is for CREATE INDEX and DROP INDEX only.',
+      'A subset of SQL over JSON values. Rows are an object each; with `Accept: application/x-ndjson` they come as lines, all of them, and `{"end": …}` behind the last. INSERT, UPDATE and DELETE change all their rows or none, and with an `Idempotency-Key` only once. If a row fails, the problem document has `changes`. `Holdfast-Fence` is for CREATE INDEX and DROP INDEX only.',
     parameters: [DEADLINE, FENCE, REQUEST_ID, ...IDEMPOTENCY, ...READ_LEVEL],
     responses: {
       ...WRITE_PROBLEMS,
@@ -78,13 +78,12 @@ async function stream(
 ): Promise<void> {
   let page = first;
   let count = 0;
-  let { changes, warnings } = page;
+  let { warnings } = page;
   reply.header('holdfast-revision', String(page.revision));
   const lines = new LineStream(reply, NDJSON);
   const abort = (error: HoldfastError): void => {
-    // The outcome of the error is that of one page.
-    const whole = changes === undefined ? error : new StatementError(changes, error);
-    lines.abort(`${JSON.stringify({ problem: toProblem(whole, reply.request.id), changes })}\n`);
+    const problem = toProblem(statement.withProgress(error), reply.request.id);
+    lines.abort(`${JSON.stringify({ problem, changes: statement.changes })}\n`);
   };
   exchange.onEnd(abort);
   try {
@@ -94,10 +93,9 @@ async function stream(
       if (page.cursor === undefined || statement.hasOnePage) break;
       exchange.throwIfEnded();
       page = await statement.fetchPage(page.cursor);
-      if (page.changes !== undefined) changes = sumOfChanges(changes, page.changes);
       warnings ??= page.warnings;
     }
-    lines.end(statement.formatEnd(count, { ...page, changes, warnings }));
+    lines.end(statement.formatEnd(count, { ...page, warnings }));
   } catch (error) {
     const { server, request } = reply;
     if (!(error instanceof HoldfastError)) server.faults.note('stream', error, request.id);

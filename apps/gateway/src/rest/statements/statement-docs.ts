@@ -15,7 +15,7 @@ const RESULT_MEMBERS: Readonly<Record<string, Json>> = {
   },
   cursor: {
     type: 'string',
-    description: 'For the next page or batch; absent on the last one, and after a row has failed.',
+    description: 'For the next page or batch; absent on the last one.',
   },
   plan: ref('PlanStep'),
   transaction: {
@@ -56,7 +56,8 @@ const RESULT_MEMBERS: Readonly<Record<string, Json>> = {
       changed: { type: 'integer' },
       failed: {
         type: 'integer',
-        description: 'Rows that have kept the transaction from committing, and have ended the statement.',
+        description:
+          'Rows that have kept the transaction from committing. In a 200, only with `transaction`.',
       },
       atomic: {
         type: 'boolean',

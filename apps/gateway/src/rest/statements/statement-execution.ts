@@ -1,6 +1,14 @@
 import { getCaller, PER_OPERATION } from '@holdfast/access';
-import type { StatementPage, StatementRequest, StatementRunner } from '@holdfast/client';
-import type { Outcome } from '@holdfast/wire';
+import {
+  type ChangedRows,
+  StatementError,
+  type StatementPage,
+  type StatementRequest,
+  type StatementRunner,
+  sumOfChanges,
+} from '@holdfast/client';
+import { ExtendedError } from '@holdfast/http';
+import type { HoldfastError, Outcome } from '@holdfast/wire';
 import type { z } from 'zod';
 import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
 import { getRequestContext, type RequestContext } from '../../core/exchange/request-context.ts';
@@ -40,6 +48,9 @@ export class StatementExecution {
   readonly wantsLines: boolean;
   readonly #exchange: RequestContext;
   readonly #parts: StatementParts;
+  #changes: ChangedRows | undefined;
+  /** That of the page that was begun last. */
+  #cursor: string | undefined;
 
   /**
    * @param onAdministration see `CallerClient.openStatement`
@@ -82,15 +93,40 @@ export class StatementExecution {
     return !this.wantsLines || (rowsMax ?? transaction) !== undefined;
   }
 
-  /** @param cursor that of the previous page of the same response. @throws HoldfastError */
+  /**
+   * @param cursor that of the previous page of the same response
+   * @returns its `changes` include those of the earlier pages
+   * @throws HoldfastError, also if a row of a change fails outside of a transaction
+   */
   async fetchPage(cursor?: string): Promise<StatementPage> {
     const { runner, wanted } = this.#parts;
+    this.#cursor = cursor ?? wanted.cursor;
     const page = await runner.page(cursor === undefined ? wanted : { ...wanted, cursor, isStreamed: true });
     const { rows, changes, transaction } = page;
     // The commit of a transaction pays for its writes.
     const changed = transaction === undefined ? (changes?.changed ?? 0) : 0;
     this.#exchange.spendOperations(changed + rows.length / PER_OPERATION.returned);
-    return page;
+    if (changes === undefined || transaction !== undefined) return page;
+    this.#changes = sumOfChanges(this.#changes, changes);
+    if (changes.failed > 0) throw this.#toError(this.#changes, undefined, page.revision);
+    return { ...page, changes: this.#changes };
+  }
+
+  /** The error of the whole response, for one of a later page. */
+  withProgress(error: HoldfastError): HoldfastError {
+    return this.#changes === undefined || error instanceof ExtendedError
+      ? error
+      : this.#toError(this.#changes, error);
+  }
+
+  #toError(changes: ChangedRows, cause: HoldfastError | undefined, revision?: number): HoldfastError {
+    const error = new StatementError(changes, cause, this.#cursor);
+    return new ExtendedError(error, { changes, cursor: this.#parts.cursors.seal(error.cursor), revision });
+  }
+
+  /** Those of the pages so far. */
+  get changes(): ChangedRows | undefined {
+    return this.#changes;
   }
 
   /** A response that consists of one page. Its header fields are names and values, alternating. */

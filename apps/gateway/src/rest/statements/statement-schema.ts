@@ -42,12 +42,12 @@ export const statementSchema = z.strictObject({
     .min(1)
     .max(STATEMENT_ROWS_MAX)
     .optional()
-    .describe('Rows of one page. A batch of an UPDATE or DELETE has at most 500.'),
+    .describe('Rows of one page. A change takes it only for its batches, which have at most 500.'),
   atomic: z
     .literal(false)
     .optional()
     .describe(
-      '`false`: an UPDATE or DELETE need not be one transaction, so its search can continue over several batches.',
+      '`false`: an UPDATE or DELETE runs in batches, one for each request, until a response has no `cursor`.',
     ),
 });
 

@@ -30,10 +30,12 @@ export type Problem = {
     readonly statement?: number | undefined;
     /** With `statement`: the rows that it would have changed, or has found. */
     readonly count?: number | undefined;
-    /** With `statement`, if a row has failed: the `changes` of its result. */
+    /** If a row of a statement has failed: the rows and their reasons, as in the `changes` of a result. */
     readonly changes?: {
         [key: string]: unknown;
     } | undefined;
+    /** A change in batches: continues at the batch that has failed, with a new idempotency key. */
+    readonly cursor?: string | undefined;
     /** A value that violates a schema: the JSON pointer into the value, the keyword, and what it requires. */
     readonly violation?: {
         readonly pointer: string;
@@ -298,7 +300,7 @@ export type QueryResult = {
     readonly columns?: ReadonlyArray<ResultColumn> | undefined;
     /** All pages show the keyspaces as they were at this revision; 0 if the statement reads none. After a change: the revision of its writes. */
     readonly revision: number;
-    /** For the next page or batch; absent on the last one, and after a row has failed. */
+    /** For the next page or batch; absent on the last one. */
     readonly cursor?: string | undefined;
     readonly plan?: PlanStep | undefined;
     /** For a request with `transaction`: what this page adds to the commit. */
@@ -319,7 +321,7 @@ export type QueryResult = {
     /** For INSERT, UPDATE and DELETE: the outcome of the transaction of this request. */
     readonly changes?: {
         readonly changed: number;
-        /** Rows that have kept the transaction from committing, and have ended the statement. */
+        /** Rows that have kept the transaction from committing. In a 200, only with `transaction`. */
         readonly failed: number;
         /** The statement was one transaction, and has changed all of its rows or none. False: this was one of its batches. */
         readonly atomic: boolean;
@@ -351,7 +353,7 @@ export type ListedResult = {
     readonly columns?: ReadonlyArray<ResultColumn> | undefined;
     /** All pages show the keyspaces as they were at this revision; 0 if the statement reads none. After a change: the revision of its writes. */
     readonly revision?: number | undefined;
-    /** For the next page or batch; absent on the last one, and after a row has failed. */
+    /** For the next page or batch; absent on the last one. */
     readonly cursor?: string | undefined;
     readonly plan?: PlanStep | undefined;
     /** For a request with `transaction`: what this page adds to the commit. */
@@ -372,7 +374,7 @@ export type ListedResult = {
     /** For INSERT, UPDATE and DELETE: the outcome of the transaction of this request. */
     readonly changes?: {
         readonly changed: number;
-        /** Rows that have kept the transaction from committing, and have ended the statement. */
+        /** Rows that have kept the transaction from committing. In a 200, only with `transaction`. */
         readonly failed: number;
         /** The statement was one transaction, and has changed all of its rows or none. False: this was one of its batches. */
         readonly atomic: boolean;
@@ -1405,9 +1407,9 @@ export type QueryBody = {
     readonly parameterTypes?: ReadonlyArray<'json' | 'time' | 'duration' | 'decimal'> | undefined;
     /** `cursor` of the page before, with the same statement and parameters. */
     readonly cursor?: string | undefined;
-    /** Rows of one page. A batch of an UPDATE or DELETE has at most 500. From 1 to 1,000. */
+    /** Rows of one page. A change takes it only for its batches, which have at most 500. From 1 to 1,000. */
     readonly limit?: number | undefined;
-    /** `false`: an UPDATE or DELETE need not be one transaction, so its search can continue over several batches. */
+    /** `false`: an UPDATE or DELETE runs in batches, one for each request, until a response has no `cursor`. */
     readonly atomic?: false | undefined;
     /**
      * TransactionState

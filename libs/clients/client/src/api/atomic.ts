@@ -15,7 +15,8 @@ import {
 import { badRequest, Condition, HoldfastError, OpKind, type StepResult } from '@holdfast/wire';
 import { ATOMIC, ATOMIC_STEPS } from './arguments/generated/signatures.ts';
 import { checkMethods, rejectAwait } from './arguments/signature.ts';
-import { CoordinatedParts, toFence } from './coordination/coordinated-parts.ts';
+import { CoordinatedParts, toFence } from '@holdfast/transactions';
+import { markSettled } from './coordination/message.ts';
 import type { MessageOptions, MessageStepOptions, Queue } from './coordination/queue.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
 import type { KeyOperationMapper, KeyspaceHandle } from './key-operation-mapper.ts';
@@ -232,7 +233,7 @@ export class Atomic<T> {
   /** Removes a received message if the transaction commits. If the delivery is stale, the commit fails with `HF_RECEIPT_STALE`. */
   acknowledge(message: Delivery): this {
     this.#draft.checkOpen();
-    this.#draft.coordinated.acknowledge(message);
+    this.#draft.coordinated.acknowledge(message, markSettled);
     return this;
   }
 

@@ -2,7 +2,13 @@
 import type { Indexes, Cluster, Keyspaces, Schemas } from '@holdfast/control';
 import type { Coordination, RateLimitRequest, RateLimitResult } from '@holdfast/coordination';
 import { EMPTY_BYTES, type KeyspaceId, type Random } from '@holdfast/io';
-import { findOperation, type ListRunner, type StatementRunner } from '@holdfast/query';
+import type { StatementRunner } from '@holdfast/query';
+import {
+  findOperation,
+  InteractiveTransactions,
+  type ListRunner,
+  type PageRunner,
+} from '@holdfast/transactions';
 import {
   type AbortSignalLike,
   asIs,
@@ -39,7 +45,6 @@ import {
   type TransactOptions,
   type TransactResult,
 } from './query/transact.ts';
-import type { PageRunner } from './query/transaction-statements.ts';
 import { controlLists, controlRequest, controlStatements, controlTransaction } from './controlled-calls.ts';
 import { checkedValues } from '../base/refusal.ts';
 import { Batch } from './batch.ts';
@@ -52,7 +57,8 @@ import { Queue } from './coordination/queue.ts';
 import { type Activity, Session } from './coordination/session.ts';
 import { ContentTypes } from './content-type.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
-import { InteractiveTransactions, Transaction } from './interaction.ts';
+import { rejectGenerator } from './arguments/reject-generator.ts';
+import { startDeadline, Transaction } from './transaction.ts';
 import { KeyOperationMapper } from './key-operation-mapper.ts';
 import { Keyspace } from './keyspace.ts';
 
@@ -250,11 +256,19 @@ export class Client {
     options: CallOptions = {},
   ): Promise<R> {
     return controlTransaction(this.#transport, options, (left) =>
-      this.#getInteractions().run(
-        this.#pages,
-        (attempt, statements) => perform(new Transaction(attempt, statements)),
-        left,
-      ),
+      this.#getInteractions().run<R>({
+        ...left,
+        runner: this.#pages,
+        getEndMs: startDeadline(this.#transport, left),
+        perform(attempt, statements) {
+          const result = perform(new Transaction(attempt, statements));
+          const check = (value: R): R => {
+            rejectGenerator(value, 'the function of a transaction');
+            return value;
+          };
+          return result instanceof Promise ? result.then(check) : check(result);
+        },
+      }),
     );
   }
 
@@ -384,7 +398,7 @@ export class Client {
   /**
    * The stored outcome of the write with this idempotency key, kept for a day. Undefined when there is no record: the
    * write was not applied so far, but one in progress may still be. For an UPDATE or DELETE, `kind` is `OpKind.query`, and
-   * `succeeded` says whether its last page has been completed, even if single rows have failed.
+   * `succeeded` says whether it has ended. `refusal` is the code of the row for which its first transaction has failed.
    */
   async operation(idempotencyKey: string, options: CallOptions = {}): Promise<OperationRecord | undefined> {
     const key = idempotencyKeyBytes(idempotencyKey) ?? EMPTY_BYTES;

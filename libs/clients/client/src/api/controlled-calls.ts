@@ -2,16 +2,18 @@
 import type { Random } from '@holdfast/io';
 import {
   classifyStatement,
-  generateStatementKey,
   isUpdateOrDelete,
-  isWritingList,
-  type ListedStatement,
-  type ListRunner,
   type Repetition,
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
 } from '@holdfast/query';
+import {
+  generateStatementKey,
+  isWritingList,
+  type ListedStatement,
+  type ListRunner,
+} from '@holdfast/transactions';
 import { type CallOptions, capture, type Transport } from '@holdfast/transport';
 import { DEADLINE_MS_MAX, HoldfastError } from '@holdfast/wire';
 import { finalError, isRefusal } from '../base/error-classification.ts';

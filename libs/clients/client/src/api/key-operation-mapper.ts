@@ -28,10 +28,11 @@ import { arrayOf, check, string } from './arguments/rules.ts';
 import { bytes, type Codec, encodeValue, isPlainJson } from './codec.ts';
 import { encodeCarrier, forKeyspace, type ModelCodec, TO_JSON_PATCH, TO_PUT } from './model.ts';
 import type { ContentTypes } from './content-type.ts';
-import { toFence, toLeaseId } from './coordination/coordinated-parts.ts';
+import { toFence } from '@holdfast/transactions';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
 import type { ConcurrentValues, Counted, Item, Patched, StoredItem, SwapResult, Written } from './results.ts';
 import type {
+  LeaseReference,
   CompareOptions,
   ConsistencyName,
   DeleteOptions,
@@ -348,4 +349,8 @@ export class KeyOperationMapper<T> {
 export interface KeyspaceHandle<T> {
   /** @internal */
   requestsFor(transport: Transport): KeyOperationMapper<T>;
+}
+
+function toLeaseId(lease: LeaseReference | undefined): number | undefined {
+  return typeof lease === 'object' ? lease.id : lease;
 }

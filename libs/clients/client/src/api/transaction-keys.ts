@@ -12,15 +12,21 @@ import {
 import { isStatementStep, KEEP_TTL, keyBehind, OpKind, parseCounter, PatchFlag } from '@holdfast/wire';
 import { TRANSACTION_KEYS } from './arguments/generated/signatures.ts';
 import { checkMethods } from './arguments/signature.ts';
-import { type Attempt, type ReadInterval, readName } from './attempt.ts';
+import {
+  type Attempt,
+  FIRST_KEY,
+  type PendingWrites,
+  type ReadInterval,
+  readName,
+  type TransactionStatements,
+} from '@holdfast/transactions';
 import { isEmptyInterval, toInterval } from './interval.ts';
 import type { KeyOperationMapper } from './key-operation-mapper.ts';
 import type { IncrementOptions, PatchStepOptions, ScanCallOptions, SetStepOptions } from './options.ts';
 import type { MergePatch, PatchOperation } from './patch.ts';
-import type { PendingWrites } from './pending-writes.ts';
-import type { TransactionStatements } from './query/transaction-statements.ts';
 import type { Counted, Patched, StoredItem } from './results.ts';
 import { type Row, scanPages } from './scan.ts';
+import { UnreadableValueError } from './unreadable-value.ts';
 
 type Expiry = Pick<RequestedStep, 'ttlMs' | 'lease' | 'patchFlags'>;
 type Returning = { readonly returning: 'new' | 'old' };
@@ -93,7 +99,9 @@ export class TransactionKeys<T> {
         attempt.reads.set(name, { keyspace, key: bytes, revision: result.found ? result.revision : 0 });
       return map(result, operation);
     };
-    return execute(attempt.transport, read, record, attempt.signal).catch(attempt.abort);
+    return execute(attempt.transport, read, record, attempt.signal).catch((error: unknown) =>
+      this.#abort(error),
+    );
   }
 
   /** Writes a value at the commit. The value is encoded at once. */
@@ -268,11 +276,17 @@ export class TransactionKeys<T> {
         yield row as Row<T>;
       }
     } catch (error) {
-      attempt.abort(error);
+      this.#abort(error);
     }
     if (limit !== undefined && rows.length >= limit) return;
     if (rows.length === 0) attempt.intervals.push(interval);
     interval.end = end;
+  }
+
+  /** A value that cannot be decoded has been read, and is checked like any other. */
+  #abort(error: unknown): never {
+    if (error instanceof UnreadableValueError) throw error;
+    return this.#attempt.abort(error);
   }
 
   #write(key: Uint8Array, toStep: (replaced?: Expiry) => Omit<RequestedStep, 'key'>): void {
@@ -298,9 +312,6 @@ function findReplaced(steps: readonly RequestedStep[]): RequestedStep | undefine
   const last = steps.at(-1);
   return last === undefined || isRelativeStep(last) ? undefined : last;
 }
-
-/** Keys are never empty, so this is the first possible one. */
-export const FIRST_KEY = Uint8Array.of(0);
 
 function toContent({ value = EMPTY_BYTES, contentType = EMPTY_BYTES }: Partial<Content>): Content {
   return { value: copyBytes(value), contentType: copyBytes(contentType) };

@@ -4,7 +4,7 @@ import type { Atomic, AtomicSteps } from './atomic.ts';
 import type { Batch } from './batch.ts';
 import type { FeedEvent, FeedValue } from './coordination/feeds.ts';
 import type { Queue } from './coordination/queue.ts';
-import type { Transaction } from './interaction.ts';
+import type { Transaction } from './transaction.ts';
 import type { Keyspace } from './keyspace.ts';
 import type { CompareOptions, PerCall } from './options.ts';
 import type { MergePatch } from './patch.ts';

@@ -1,4 +1,4 @@
-import { type ErrorCode, HoldfastError, type Outcome } from '@holdfast/wire';
+import { type ErrorCode, HoldfastError, isVerdict, type Outcome } from '@holdfast/wire';
 
 /** A failed operation and the results of its earlier attempts. */
 export interface Tried {
@@ -20,18 +20,6 @@ export const NODE_ERRORS: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['HF_UNAVA
 export const LEADER_ERRORS: ReadonlySet<ErrorCode> = new Set<ErrorCode>(['HF_UNAVAILABLE', 'HF_NO_QUORUM']);
 
 /**
- * Results of a write that the log has decided, and that are stored under its idempotency key. A mismatch is not one of them:
- * the other request can be an earlier attempt, from before one of its keyspaces was recreated.
- */
-const VERDICTS: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
-  'HF_PRECONDITION_FAILED',
-  'HF_VALUE_NOT_INTEGER',
-  'HF_PATCH_FAILED',
-  'HF_PATCH_TEST_FAILED',
-  'HF_SCHEMA_VIOLATION',
-]);
-
-/**
  * The error with which an operation ends. An earlier try may have been applied, so `not_applied` of the last one is not
  * final. The exception is a result that is stored under an idempotency key: it applies to every try, including those in
  * progress.
@@ -50,12 +38,7 @@ export function finalError(op: Tried, error: HoldfastError, proxy: boolean): Hol
 function finalOutcome(op: Tried, { code, outcome }: HoldfastError): Outcome {
   if (!op.isWrite) return 'not_applied';
   if (!op.maybeApplied || outcome !== 'not_applied') return outcome;
-  return op.idempotent && VERDICTS.has(code) ? 'not_applied' : 'unknown';
-}
-
-/** Whether the cluster stores this refusal under the idempotency key, so that it holds for every copy of the request. */
-export function isVerdict({ code }: HoldfastError): boolean {
-  return VERDICTS.has(code);
+  return op.idempotent && isVerdict({ code }) ? 'not_applied' : 'unknown';
 }
 
 /** The error of calls after `close`. */

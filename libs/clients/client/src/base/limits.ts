@@ -171,18 +171,6 @@ export const MIGRATION_RETRY_DEADLINES = 6;
 /** Rows per request of a `scan`. */
 export const SCAN_PAGE_ROWS = 1000;
 
-/**
- * Delay before the function of an interactive transaction runs again (full jitter). It begins at the duration of the attempt
- * that has failed, but at least at `base`, and doubles up to `attemptsMax` times that duration, or up to `cap`.
- */
-export const TRANSACTION_RETRY_MS = { base: 2, attemptsMax: 64, cap: 4000 } as const;
-/** Most consecutive attempts of an interactive transaction that begin without that delay, and reuse the results that have held. */
-export const TRANSACTION_REPAIRS_MAX = 3;
-/**
- * When one of these attempts of an interactive transaction fails, the leaders reserve what it has read for the next one. After the last,
- * reservations evidently do not help, for example because the caller may not write the contended key.
- */
-export const RESERVING_ATTEMPTS = { first: 3, last: 18 } as const;
 /** The default deadline of an interactive transaction with all its attempts, as a multiple of that of one operation. */
 export const TRANSACTION_DEADLINES = 6;
 

@@ -35,6 +35,7 @@ import {
 } from '@holdfast/coordination';
 import { EMPTY_BYTES, type KeyInterval, type KeyspaceId, pureKernels } from '@holdfast/io';
 import { QueryCoordinator } from '@holdfast/query';
+import { ChangeRunner, ListTransactions } from '@holdfast/transactions';
 import type {
   AbortSignalLike,
   ClusterTopology,
@@ -61,7 +62,6 @@ import { idempotencyKeyBytes } from '../api/idempotency-key.ts';
 import { PerKeySequencer } from '../api/per-key-sequencer.ts';
 import { KeyOperationMapper } from '../api/key-operation-mapper.ts';
 import { Keyspace } from '../api/keyspace.ts';
-import { ListTransactions } from '../api/query/list-transactions.ts';
 import { Client } from '../api/client.ts';
 import type { ClientOptions } from '../base/client-options.ts';
 import { createPipeline } from './pipeline.ts';
@@ -105,7 +105,7 @@ export class DirectClient extends Client {
       new QueryCoordinator(transport, clock, {
         indexes: new CachedGlobalIndexes(transport),
         schemas,
-        random,
+        committer: new ChangeRunner(transport, random),
       }),
       indexAdmin,
       recordedCalls,

@@ -11,11 +11,10 @@ import {
   type ReplicaState,
 } from '@holdfast/control';
 import type { CallOptions } from '@holdfast/transport';
-import { HoldfastError, keyspaceNotFound, LEADERLESS_REPLICAS_MAX } from '@holdfast/wire';
+import { HoldfastError, keyspaceNotFound, LEADERLESS_REPLICAS_MAX, isErrorCode } from '@holdfast/wire';
 import { fromJsonForm, toJsonForm } from '@holdfast/coordination';
 import { nodeId, type Revision } from '@holdfast/io';
 import type { AdminRoutes } from './admin-routes.ts';
-import { isErrorCode } from '../base/error-code.ts';
 import { type KeyspaceJson, type ReplicaJson } from './keyspace-json.ts';
 
 /** Only the gateway knows the factor of a keyspace, and compares the levels of an update with it. */

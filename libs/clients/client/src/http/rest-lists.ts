@@ -6,8 +6,8 @@ import {
   type ListRequest,
   type ListResult,
   type ListRunner,
-  type StatementPage,
-} from '@holdfast/query';
+} from '@holdfast/transactions';
+import type { StatementPage } from '@holdfast/query';
 import { GatewayError } from './gateway-error.ts';
 import type { HttpAnswer, HttpRequest } from './http-exchange.ts';
 import { checkBody, coordinatedMembers } from './rest-coordinated.ts';

@@ -1,6 +1,5 @@
 import { EMPTY_BYTES } from '@holdfast/io';
-import { type OperationRecord, OpKind } from '@holdfast/wire';
-import { parseErrorCode } from '../base/error-code.ts';
+import { type OperationRecord, OpKind, parseErrorCode } from '@holdfast/wire';
 import type { JsonObject } from './rest-problem.ts';
 
 /** The names of operations in records of a gateway. */

@@ -5,8 +5,8 @@ import {
   type HoldfastError,
   type Outcome,
   type UniqueValueConflict,
+  isErrorCode,
 } from '@holdfast/wire';
-import { isErrorCode } from '../base/error-code.ts';
 import { GatewayError, NO_RESPONSE } from './gateway-error.ts';
 import type { HttpAnswer, HttpFailure } from './http-exchange.ts';
 

@@ -9,15 +9,16 @@ import {
 } from '@holdfast/io';
 import {
   classifyStatement,
-  generateStatementKey,
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
   type TransactionEffects,
   type TransactionState,
 } from '@holdfast/query';
+import { generateStatementKey } from '@holdfast/transactions';
 import { type RequestedStep, revisionRefusal } from '@holdfast/transport';
 import { Condition, HoldfastError, KEEP_TTL, OpKind, PatchFlag } from '@holdfast/wire';
+import { GatewayError } from './gateway-error.ts';
 import type { HttpRequest } from './http-exchange.ts';
 import { addReadLevel, fenceHeaders, idempotencyHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
 import { withParameters } from './rest-parameters.ts';
@@ -79,7 +80,7 @@ export class RestStatements implements StatementRunner {
       answerBytesMax: PAGE_BYTES_MAX,
       canPipeline: idempotent || !isWrite,
     };
-    const { body } = await routes.send(
+    const sent = routes.send(
       {
         isWrite,
         idempotent,
@@ -90,7 +91,9 @@ export class RestStatements implements StatementRunner {
       },
       { deadlineMs, signal },
     );
-    const lines = (decodeUtf8(body) ?? '').trimEnd().split('\n');
+    const answer = await sent.catch(toFailedPage);
+    if ('rows' in answer) return answer;
+    const lines = (decodeUtf8(answer.body) ?? '').trimEnd().split('\n');
     const end = jsonIn(lines.pop() ?? '')?.['end'] as EndJson | undefined;
     if (end?.revision === undefined) {
       throw new HoldfastError('HF_PROTOCOL', { outcome: 'unknown', detail: 'the response is incomplete' });
@@ -103,6 +106,14 @@ export class RestStatements implements StatementRunner {
       ...(effects && { transaction: toEffects(effects) }),
     };
   }
+}
+
+/** The failure of a row is recorded, so it is the result of the call even if an earlier attempt has had no response. */
+function toFailedPage(error: unknown): StatementPage {
+  const last = error instanceof HoldfastError && error.cause instanceof GatewayError ? error.cause : error;
+  const { changes, revision } = (last instanceof GatewayError && last.problem) || {};
+  if (changes === undefined) throw error;
+  return { rows: [], changes: changes as StatementPage['changes'], revision: revision as Revision };
 }
 
 interface WriteJson {

@@ -16,8 +16,8 @@ import type { Pacing } from '../value/pacer.ts';
 import type { WorkBudget } from '../value/work-budget.ts';
 import { buildProposedDocument, RowUpdater, type Update } from './row-update.ts';
 
-/** Most rows that a statement changes in one transaction. Each of them takes a check and a step. */
-export const ATOMIC_ROWS_MAX = 500;
+/** Most keys of a change that the ranges evaluate without a read before it. */
+export const KEY_WRITE_ROWS_MAX = 500;
 
 /** Most fields that a statement sets or removes. */
 export const FIELDS_MAX = 64;
@@ -49,7 +49,7 @@ export const ROW_CHANGES_MAX = 8;
 const CHANGE = variantOf<Change>({
   delete: { where: optional(EXPRESSION), orderBy: ORDER },
   update: { ...UPDATE, orderBy: ORDER },
-  upsert: { ...UPDATE, rows: listOf(recordOf({ key: TEXT, assignments: ASSIGNMENTS }), ATOMIC_ROWS_MAX) },
+  upsert: { ...UPDATE, rows: listOf(recordOf({ key: TEXT, assignments: ASSIGNMENTS }), KEY_WRITE_ROWS_MAX) },
 });
 
 /** The `statement` of a `StatementStep`: changes that are applied one after the other. If one of them skips the row, all do. */

@@ -1,7 +1,6 @@
 import {
   ALL_ELEMENTS,
   type Assignment,
-  ATOMIC_ROWS_MAX,
   type Expression,
   findExpression,
   type OrderItem,
@@ -11,6 +10,7 @@ import {
   withoutTimeCast,
 } from '@holdfast/expression';
 import { formatPath } from '@holdfast/index';
+import { ATOMIC_ROWS_MAX } from '../language/atomic-limits.ts';
 import type {
   ChangeClauses,
   InsertSource,

@@ -15,10 +15,8 @@ export interface ChangePlan extends FieldChanges {
   readonly insertion?: Insertion | undefined;
   /** What the ranges can evaluate. The general plan of an `INSERT` that updates nothing needs none, because its conflicts do not recur. */
   readonly change?: Change | undefined;
-  /** Why the query of an INSERT has given no rows. It is thrown only after the records of earlier requests have been read. */
-  readonly sourceError?: Error;
   readonly returning?: Returning | undefined;
-  /** The statement has no meaning as separate writes, and is refused if its rows do not fit into one transaction. */
+  /** The statement has no meaning as separate writes, so it cannot run in batches. */
   readonly mustBeAtomic?: boolean;
 }
 

@@ -122,6 +122,10 @@ function evaluateKeys(text: string, rows: InsertStatement['rows'], hasSource: bo
   throw new QueryError(text, rows[position].key.at, reason);
 }
 
+export function describeRepeatedKey(key: string): string {
+  return `SELECT returns the key ${JSON.stringify(key.slice(0, 100))} twice`;
+}
+
 type KeyProblem = readonly [position: number, reason: string];
 
 function findKeyProblem(keys: readonly Value[], hasSource: boolean): KeyProblem | undefined {
@@ -130,13 +134,7 @@ function findKeyProblem(keys: readonly Value[], hasSource: boolean): KeyProblem 
     if (typeof key !== 'string') return [i, `a key is a string, and this one has the type ${typeName(key)}`];
     if (key === '' || !key.isWellFormed() || utf8(key).length > KEY_BYTES_MAX)
       return [i, `a key has 1 to ${KEY_BYTES_MAX} bytes of UTF-8`];
-    if (earlier.has(key))
-      return [
-        i,
-        hasSource
-          ? `SELECT returns the key ${JSON.stringify(key.slice(0, 100))} twice`
-          : 'VALUES has this key twice',
-      ];
+    if (earlier.has(key)) return [i, hasSource ? describeRepeatedKey(key) : 'VALUES has this key twice'];
     earlier.add(key);
   }
   return undefined;

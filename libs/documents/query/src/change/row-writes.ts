@@ -62,7 +62,6 @@ export async function* buildWrites(
   context: RowContext,
 ): AsyncGenerator<RowWrite | RowFailure, void, undefined> {
   const { pacing, permitWrite, checkDeadline } = context;
-  if (planned.sourceError !== undefined) throw planned.sourceError;
   const candidates =
     planned.insertion === undefined
       ? rows.map((row): Candidate => [row.key, () => change(planned, row, context)])

@@ -1,9 +1,8 @@
-import { ATOMIC_ROWS_MAX, CostError, MismatchError } from '@holdfast/expression';
 import { assert } from '@holdfast/io';
-import { hasCode, wallMsOfRevision } from '@holdfast/wire';
+import { wallMsOfRevision } from '@holdfast/wire';
+import { describeRepeatedKey } from '../change/insertion.ts';
 import { toInsertedRows, withSourceExpiry } from '../change/inserted-rows.ts';
 import { type PlannedStatement, planStatement } from '../change/plan-statement.ts';
-import { RESULT_CHARS_ENOUGH } from '../execute/result-size.ts';
 import type { InsertedRow, InsertSource, InsertStatement } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
 import { CompoundRun } from './compound-run.ts';
@@ -12,15 +11,16 @@ import type { PreparedStatement } from './prepared-statement.ts';
 import { decodeStatementCursor } from './statement-cursor.ts';
 import type { GrantedRows, StatementPage, StatementRequest } from './statement.ts';
 
-/** Most characters of the keys of one INSERT … SELECT. Each request to a range contains them. */
-const KEYS_CHARS_MAX = 192 * 1024;
+/** The rows of an INSERT … SELECT are looked up in parts. Each request to a range has the keys of its part. */
+const PART_MAX = { rows: 500, keyChars: 128 * 1024 };
 
-/** An INSERT whose query has run. */
-export interface LoadedInsert {
+/** Rows of an INSERT, in the place of `VALUES`. */
+export interface InsertedPart {
   readonly planned: PlannedStatement;
-
-  /** That of the query; 0 if it has failed before it had one. */
+  /** That of the query. */
   readonly revision: number;
+  /** The size of its results. */
+  readonly chars: number;
 }
 
 /** Runs the query of an `INSERT … SELECT`, whose results then take the place of `VALUES`. */
@@ -40,52 +40,30 @@ export class InsertSourceRun {
     return run(this.#scope.request.revision ?? 0, undefined);
   }
 
-  /** @param revision 0 = the latest one, of the keyspaces of the query and of the INSERT */
-  async load(prepared: PreparedStatement, revision: number): Promise<LoadedInsert> {
-    const { text } = this.#scope.request;
+  /**
+   * At least one part.
+   *
+   * @param revision 0 = the latest one, of the keyspaces of the query and of the INSERT
+   * @throws HoldfastError, QueryError, CostError
+   */
+  async *load(prepared: PreparedStatement, revision: number): AsyncGenerator<InsertedPart, void, undefined> {
+    const { request, pacing } = this.#scope;
     const { insert, run } = this.#prepare(prepared);
-    const plan = (rows: readonly InsertedRow[]): PlannedStatement => planStatement(text, { ...insert, rows });
-    const rows: InsertedRow[] = [];
-    let [at, chars] = [revision, 0];
-    try {
-      let cursor: string | undefined;
-      do {
-        const page = await run(at, cursor);
-        [at, cursor] = [page.revision, page.cursor];
-        for (const row of page.rows) chars += row.length;
-        if (rows.length + page.rows.length > ATOMIC_ROWS_MAX || chars > RESULT_CHARS_ENOUGH)
-          throw this.#tooLarge();
-        rows.push(...toInsertedRows(page.rows, insert.source, wallMsOfRevision(at)));
-      } while (cursor !== undefined);
-      const planned = plan(rows);
-      this.#scope.pacing.charge(planned.plan.steps + chars);
-      const keys = JSON.stringify(planned.insertion?.keys);
-      if (keys.length > KEYS_CHARS_MAX) throw this.#tooLarge();
-      return { planned, revision: at };
-    } catch (error) {
-      const isOfRows =
-        error instanceof QueryError ||
-        error instanceof CostError ||
-        error instanceof MismatchError ||
-        hasCode(error, 'HF_QUERY_INVALID') ||
-        hasCode(error, 'HF_QUERY_TOO_LARGE');
-      if (!isOfRows) throw error;
-      return {
-        planned: { ...plan([]), sourceError: error as Error },
-        revision: at,
-      };
+    const keys = new Set<string>();
+    for (let page = await run(revision, undefined); ; page = await run(page.revision, page.cursor)) {
+      let chars = page.rows.reduce((sum, { length }) => sum + length, 0);
+      for (const rows of divide(toInsertedRows(page.rows, insert.source, wallMsOfRevision(page.revision)))) {
+        if (pacing.isOver) await pacing.wait();
+        const planned = planStatement(request.text, { ...insert, rows });
+        pacing.charge(planned.plan.steps + chars);
+        for (const key of planned.insertion?.keys ?? [])
+          if (keys.size === keys.add(key).size)
+            throw new QueryError(request.text, insert.source.at, describeRepeatedKey(key));
+        yield { planned, revision: page.revision, chars };
+        chars = 0;
+      }
+      if (page.cursor === undefined) return;
     }
-  }
-
-  #tooLarge(): CostError {
-    // Migrations and jobs run their statements inside transactions.
-    const advice =
-      this.#scope.transaction === undefined
-        ? ': select fewer rows, or run it in a migration or as a job'
-        : '';
-    return new CostError(
-      `an INSERT is one transaction, of at most ${ATOMIC_ROWS_MAX} rows with ${RESULT_CHARS_ENOUGH} characters, of which the keys have ${KEYS_CHARS_MAX}${advice}`,
-    );
   }
 
   #prepare(prepared: PreparedStatement) {
@@ -93,7 +71,7 @@ export class InsertSourceRun {
     assert('statement' in prepared.bound, 'the plan of an INSERT with a query is not cached');
     const insert = prepared.bound.statement as InsertStatement & { readonly source: InsertSource };
     const query = withSourceExpiry(insert.source);
-    const request: StatementRequest = { ...scope.request, text: query.text, rowsMax: ATOMIC_ROWS_MAX + 1 };
+    const request: StatementRequest = { ...scope.request, text: query.text, rowsMax: undefined };
     // The conflicts are found at the revision of the query, which therefore has to include the writes to the target.
     const granted = new Map(
       Array.from(prepared.granted, ([keyspace, given]) => {
@@ -108,4 +86,19 @@ export class InsertSourceRun {
     };
     return { insert, run };
   }
+}
+
+function divide(rows: readonly InsertedRow[]): readonly (readonly InsertedRow[])[] {
+  const parts: InsertedRow[][] = [[]];
+  let keyChars = 0;
+  for (const row of rows) {
+    const { key } = row;
+    const chars =
+      key.kind === 'literal' && typeof key.value === 'string' ? JSON.stringify(key.value).length : 0;
+    keyChars += chars;
+    if (parts[parts.length - 1].length < PART_MAX.rows && keyChars <= PART_MAX.keyChars)
+      parts[parts.length - 1].push(row);
+    else [parts[parts.length], keyChars] = [[row], chars];
+  }
+  return parts;
 }

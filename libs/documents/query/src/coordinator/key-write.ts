@@ -1,13 +1,12 @@
-import { ATOMIC_ROWS_MAX, type Change, isAmong, MUST_MATCH } from '@holdfast/expression';
+import { type Change, isAmong, KEY_WRITE_ROWS_MAX, MUST_MATCH } from '@holdfast/expression';
 import { EMPTY_BYTES } from '@holdfast/io';
-import type { OpResult, TransactionRequest } from '@holdfast/transport';
+import type { TransactionRequest } from '@holdfast/transport';
 import { TRANSACTION_BYTES_MAX } from '@holdfast/wire';
 import type { ChangedKeys } from '../change/changed-keys.ts';
 import { NO_UPDATE } from '../change/insertion.ts';
 import type { PlannedStatement } from '../change/plan-statement.ts';
 import { buildWrites, type RowWrite } from '../change/row-writes.ts';
-import { asApplied, changedAll, type ChangeResult, countResults } from './change-result.ts';
-import { listEvaluatedWrites, toEvaluatedTransaction } from './evaluated-write.ts';
+import { toEvaluatedTransaction } from './evaluated-write.ts';
 import { checkDeadline, type RequestScope } from './keyspace-reader.ts';
 import type { GrantedRows } from './statement.ts';
 import { toTransaction } from './write-operation.ts';
@@ -18,19 +17,17 @@ import { toTransaction } from './write-operation.ts';
 /** Whether the key plan would do what the general plan does. */
 export function takesKeyPlan(
   { request, plans }: RequestScope,
-  { plan, returning, mustBeAtomic }: PlannedStatement,
+  { plan, returning }: PlannedStatement,
   { keys }: ChangedKeys,
   rows: GrantedRows,
 ): boolean {
-  const { cursor, atomic, rowsMax = ATOMIC_ROWS_MAX, idempotencyKey } = request;
   const { writable = rows.keys } = rows;
-  const keysMax = Math.min(
-    ATOMIC_ROWS_MAX,
-    mustBeAtomic === true ? (plan.limit ?? ATOMIC_ROWS_MAX) : rowsMax,
-  );
-  if (plans === 'general' || cursor !== undefined || atomic === false || keys.length > keysMax) return false;
+  if (plans === 'general' || keys.length > Math.min(KEY_WRITE_ROWS_MAX, plan.limit ?? Infinity)) return false;
   // RETURNING is computed after the write, and must not fail then. Only a record limits the documents of several rows.
-  if (returning !== undefined && (!returning.onlyCopies || (keys.length > 1 && idempotencyKey === undefined)))
+  if (
+    returning !== undefined &&
+    (!returning.onlyCopies || (keys.length > 1 && request.idempotencyKey === undefined))
+  )
     return false;
   return (keys.length === 1 || plan.orderBy.length === 0) && keys.every((key) => isAmong(key, writable));
 }
@@ -73,31 +70,4 @@ async function buildInserts(
     writes.push(write);
   }
   return toTransaction(writes);
-}
-
-/**
- * The result of a change whose first attempt has succeeded.
- *
- * @param named needed for `RETURNING`
- * @throws HoldfastError with the outcome `applied` if the rows cannot be returned
- */
-export function readFirstResult(
-  { pacing }: RequestScope,
-  { returning }: PlannedStatement,
-  named: ChangedKeys | undefined,
-  response: OpResult,
-): ChangeResult {
-  const { results } = response.transaction();
-  const changed = countResults(results);
-  if (returning === undefined || named === undefined) return changedAll(changed, response.revision, []);
-  try {
-    const written = listEvaluatedWrites(
-      named.keys.map((key) => ({ key })),
-      results,
-    );
-    const rows = written.map((row) => returning.format(row, pacing));
-    return changedAll(changed, response.revision, rows);
-  } catch (error) {
-    throw asApplied(error, changed);
-  }
 }

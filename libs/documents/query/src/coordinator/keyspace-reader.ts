@@ -5,11 +5,9 @@ import {
   copyBytes,
   decodeUtf8,
   EMPTY_BYTES,
-  type KeyedMutex,
   type KeyInterval,
   keyText,
   pureKernels,
-  type Random,
   type Revision,
   utf8,
 } from '@holdfast/io';
@@ -31,7 +29,6 @@ import { type ResultPosition, stringifyWithBytes } from './statement-cursor.ts';
 import { choosePageRows, type GrantedRows, type StatementPage, type StatementRequest } from './statement.ts';
 import type { TransactionView } from './transaction-view.ts';
 import type { ReadAhead } from '../execute/run-sorter.ts';
-import type { BatchAdmission } from './batch-admission.ts';
 
 /** The request for one page of a statement, and what it runs on. */
 export interface RequestScope {
@@ -40,10 +37,6 @@ export interface RequestScope {
   readonly pacing: Pacing;
   readonly reads: ReadMeter;
   readonly memory: GroupMemory;
-  readonly retryMutex: KeyedMutex;
-  readonly batches: BatchAdmission;
-  /** Generates idempotency keys. Without it, only a request with a key can be repeated. */
-  readonly random?: Random | undefined;
   /** `general` turns off prepared statements and key plans, so that tests can compare their results. */
   readonly plans: 'best' | 'general';
   readonly schemas?: SchemaCatalog | undefined;

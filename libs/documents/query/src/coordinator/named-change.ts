@@ -16,7 +16,7 @@ import { NO_UPDATE } from '../change/insertion.ts';
 import type { PlannedStatement } from '../change/plan-statement.ts';
 import { ROW_CHARS_MAX } from '../execute/result-size.ts';
 import { narrowToKey, withoutNamedKeys } from '../plan/named-keys.ts';
-import { changedAll } from './change-result.ts';
+import { describeChanges } from './change-result.ts';
 import { planKeyRead } from './key-read.ts';
 import { checkDeadline, type KeyspaceReader, type RequestScope } from './keyspace-reader.ts';
 import { NamedRows, type NamedWrite } from './named-rows.ts';
@@ -71,7 +71,7 @@ export async function changeNamedRows(
     throw error;
   }
   found.buffer(planned, writes);
-  return changedAll(writes.length, found.revision, rows);
+  return { revision: found.revision, rows, changes: describeChanges(writes.length, []) };
 }
 
 /** For a key without a row. @param position that of the key in `VALUES` */

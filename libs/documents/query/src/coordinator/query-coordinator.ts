@@ -1,15 +1,13 @@
 import { CostError, MismatchError, Pacer, type Pacing, RequestPacing, STEPS_MAX } from '@holdfast/expression';
-import type { Clock, KeyedMutex, Random, Revision } from '@holdfast/io';
-import { capture, createRetryMutex, revisionRefusal, type Transport } from '@holdfast/transport';
+import type { Clock, Revision } from '@holdfast/io';
+import { capture, revisionRefusal, type Transport } from '@holdfast/transport';
 import { Consistency, hasCode, HoldfastError } from '@holdfast/wire';
 import { QueryRequestError } from '../bind/bindings.ts';
 import type { SchemaCatalog } from '../bind/schema-catalog.ts';
 import { isCompound } from '../change/plan-statement.ts';
 import { GroupMemory } from '../execute/group-memory.ts';
-import { classifyStatement } from '../language/parse-query.ts';
 import { QueryError } from '../language/query-error.ts';
 import { PlanCache, type PlanCounters } from './plan-cache.ts';
-import { BatchAdmission } from './batch-admission.ts';
 import { CompoundRun } from './compound-run.ts';
 import { type GlobalIndexes, GlobalLookup } from './global-lookup.ts';
 import { planKeyRead, readKeys } from './key-read.ts';
@@ -46,9 +44,11 @@ import { PartialWritesError, TransactionView } from './transaction-view.ts';
 import type { ReadAhead } from '../execute/run-sorter.ts';
 
 import type { SelectPlan } from '../plan/select-plan.ts';
-import { ChangeRun, openRecord } from './change-run.ts';
+import { Change, type ChangeCommitter } from './change.ts';
 
-export interface CoordinatorOptions extends Partial<Pick<RequestScope, 'schemas' | 'random' | 'plans'>> {
+export interface CoordinatorOptions extends Partial<Pick<RequestScope, 'schemas' | 'plans'>> {
+  /** Without it, a change must be part of a transaction. */
+  readonly committer?: ChangeCommitter;
   /** Without them, a statement asks every range that can have its keys. */
   readonly indexes?: GlobalIndexes;
 }
@@ -65,24 +65,20 @@ export class QueryCoordinator implements StatementRunner {
   readonly #schemas: SchemaCatalog | undefined;
   readonly #lookup: GlobalLookup | undefined;
   readonly #runs: SortedRuns;
-  readonly #retryMutex: KeyedMutex;
-  readonly #batches: BatchAdmission;
-  readonly #random: Random | undefined;
+  readonly #committer: ChangeCommitter | undefined;
   readonly #plans: RequestScope['plans'];
   readonly #cache = new PlanCache();
 
   constructor(
     transport: Transport,
     clock: Clock,
-    { indexes, schemas, random, plans = 'best' }: CoordinatorOptions = {},
+    { indexes, schemas, committer, plans = 'best' }: CoordinatorOptions = {},
   ) {
     this.#plans = plans;
-    this.#random = random;
+    this.#committer = committer;
     this.#schemas = schemas;
     this.#lookup = indexes && new GlobalLookup(transport, indexes);
     this.#runs = new SortedRuns(clock);
-    this.#retryMutex = createRetryMutex(clock);
-    this.#batches = new BatchAdmission(clock);
     this.#transport = transport;
     this.#clock = clock;
     this.#pacer = Pacer.on(clock);
@@ -140,15 +136,10 @@ export class QueryCoordinator implements StatementRunner {
       lookup: transaction === undefined ? this.#lookup : undefined,
       runs: transaction === undefined ? this.#runs : undefined,
       transaction,
-      retryMutex: this.#retryMutex,
-      batches: this.#batches,
-      random: this.#random,
       plans: this.#plans,
       request,
       endsAtMs,
-      isAbandoned: ['select', 'join'].includes(parsed.parsed.statement.kind)
-        ? request.isAbandoned
-        : undefined,
+      isAbandoned: isRead(parsed.parsed.statement) ? request.isAbandoned : undefined,
       warn: (warning) => {
         if (warnings.size < WARNINGS_MAX) warnings.add(warning);
       },
@@ -179,7 +170,7 @@ export class QueryCoordinator implements StatementRunner {
     const planned = planPrepared(prepared, this.#planningPacer);
     return planned.kind === 'select'
       ? readSelectPage(scope, prepared, planned.plan, cursor)
-      : new ChangeRun(scope, prepared, planned).page(cursor);
+      : new Change(scope, prepared, planned, cursor).page(this.#committer);
   }
 
   async #bind(
@@ -194,18 +185,17 @@ export class QueryCoordinator implements StatementRunner {
       return await bindCurrent(request, scope, pacing);
     } catch (error) {
       // An earlier request may have applied the statement, before a new schema has made it invalid.
-      const [rows] = request.granted.values();
-      const record =
-        classifyStatement(scope.request.text) === 'write' ? openRecord(scope, rows, request) : undefined;
-      if (record === undefined || !(await isSchemaError(error, request, pacing))) throw error;
-      const reader = new KeyspaceReader(scope, rows);
-      await reader.confirm(0);
-      const intent = await record.findIntent(reader.id, 0);
-      if (intent !== undefined) return bindPinned(request, intent.pinned, pacing);
-      if (!(error instanceof QueryError && (await record.hasSucceededAtOnce()))) throw error;
+      const { statement, explain } = request.parsed;
+      const isRecorded = scope.request.idempotencyKey !== undefined && explain === 'no' && !isRead(statement);
+      if (!isRecorded || !(error instanceof QueryError && (await isSchemaError(error, request, pacing))))
+        throw error;
       return bindUntyped(request, error, pacing);
     }
   }
+}
+
+function isRead({ kind }: { readonly kind: string }): boolean {
+  return kind === 'select' || kind === 'join';
 }
 
 const NEEDS_ALL_WRITES: StatementPage = {

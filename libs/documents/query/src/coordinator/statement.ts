@@ -19,14 +19,14 @@ export interface StatementRequest extends Parameters {
   readonly cursor?: string | undefined;
   /**
    * Rows per page; the default is also the maximum: {@link STATEMENT_ROWS_MAX}. A page can have fewer rows, or none,
-   * and still have a cursor. A batch of an UPDATE or DELETE has at most 500.
+   * and still have a cursor. A change takes it only for its batches, which have at most 500.
    */
   readonly rowsMax?: number | undefined;
   /** For callers that pass on rows immediately: without `rowsMax`, a page of a SELECT has up to 50,000 rows. */
   readonly isStreamed?: boolean | undefined;
   /**
-   * False: an UPDATE or DELETE need not be one transaction, so its search can continue over any number of batches. By default, one
-   * that has not found all rows of its first batch in time fails with `HF_DEADLINE_EXCEEDED` and changes nothing.
+   * False: an UPDATE or DELETE runs in batches, one for each request. By default, it is one transaction, and is refused if its rows
+   * do not fit.
    */
   readonly atomic?: false | undefined;
   /** Default strong. */
@@ -94,6 +94,8 @@ export interface TransactionState {
    * again for the rows that it has found. So it commits beside frequent writers, with the isolation of a statement that stands alone.
    */
   readonly readCommitted?: boolean | undefined;
+  /** A change of more rows is refused as too large. No effect over HTTP. */
+  readonly changedRowsMax?: number | undefined;
   /** For a statement that runs in several transactions: {@link TransactionEffects.pinned} of the first one. */
   readonly pinned?: string | undefined;
 }

@@ -2,7 +2,7 @@ import { utf8 } from '@holdfast/io';
 import { Condition, KEEP_TTL } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import type { RowWrite } from '../change/row-writes.ts';
-import { toOperation } from './write-operation.ts';
+import { toTransaction } from './write-operation.ts';
 
 const write = (kind: RowWrite['kind'], key: string, lifetime: Partial<RowWrite> = {}): RowWrite => ({
   kind,
@@ -15,20 +15,20 @@ const write = (kind: RowWrite['kind'], key: string, lifetime: Partial<RowWrite> 
 });
 
 it('an update of several rows keeps the lifetime of each, and requires that none has changed', () => {
-  const { transaction } = toOperation([
+  const transaction = toTransaction([
     write('update', 'lasting'),
     write('update', 'expiring', { expiresAtMs: 5000 }),
     write('update', 'leased', { lease: 3 }),
     write('insert', 'new'),
   ]);
-  expect(transaction?.success.map(({ ttlMs, patchFlags }) => [ttlMs, patchFlags])).toEqual([
+  expect(transaction.success.map(({ ttlMs, patchFlags }) => [ttlMs, patchFlags])).toEqual([
     ['never', undefined],
     [undefined, KEEP_TTL],
     [undefined, KEEP_TTL],
     [undefined, undefined],
   ]);
   const unchanged = { condition: Condition.revisionEquals, revision: 7 };
-  expect(transaction?.checks).toMatchObject([
+  expect(transaction.checks).toMatchObject([
     unchanged,
     unchanged,
     unchanged,

@@ -1,4 +1,4 @@
-import { type Assignment, ATOMIC_ROWS_MAX, FIELDS_MAX, type OrderItem } from '@holdfast/expression';
+import { type Assignment, FIELDS_MAX, type OrderItem } from '@holdfast/expression';
 import { formatPath, type JsonPath } from '@holdfast/index';
 import type {
   ChangeClauses,
@@ -88,11 +88,7 @@ export class ChangeParser {
   #values(columns: InsertSource['columns']): Pick<InsertStatement<Syntax>, 'rows'> {
     const tokens = this.#tokens;
     if (!tokens.tookWords('VALUES')) tokens.unexpected('VALUES or SELECT');
-    const { at } = tokens.peek();
-    const rows = tokens.list(() => this.#insertedRow(columns));
-    if (rows.length > ATOMIC_ROWS_MAX)
-      tokens.fail(at, `VALUES has ${rows.length} rows, the limit is ${ATOMIC_ROWS_MAX}`);
-    return { rows };
+    return { rows: tokens.list(() => this.#insertedRow(columns)) };
   }
 
   #source(columns: InsertSource['columns']): Pick<InsertStatement<Syntax>, 'rows' | 'source'> {

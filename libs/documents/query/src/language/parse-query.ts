@@ -387,3 +387,8 @@ function endsColumn(tokens: TokenStream, ahead: number): boolean {
     ['FROM', ...CLAUSES].some((clause) => tokens.isWord(clause.split(' ')[0], ahead))
   );
 }
+
+/** Whether a statement changes rows or indexes. */
+export function isWriting(text: string): boolean {
+  return ['write', 'drop'].includes(classifyStatement(text));
+}

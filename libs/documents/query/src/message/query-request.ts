@@ -1,4 +1,5 @@
 import { compareBytes, decodeUtf8, type KeyInterval, keyText, utf8 } from '@holdfast/io';
+import { TRANSACTION_STEPS_MAX } from '@holdfast/wire';
 import { QueryRequestError } from '../bind/bindings.ts';
 import type { ResumePoint } from '../execute/page.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
@@ -144,7 +145,9 @@ export function decodeQueryRequest(bytes: Uint8Array, programs: ProgramCache): Q
     ...(json['wantsAll'] === true && { wantsAll: true }),
     ...(json['cutoff'] !== undefined && { cutoff: parseBytes(json['cutoff']) }),
     explain: json['explain'] === true,
-    ...(json['hidden'] !== undefined && { hidden: parseList(json['hidden'], SPANS_MAX).map(parseBytes) }),
+    ...(json['hidden'] !== undefined && {
+      hidden: parseList(json['hidden'], TRANSACTION_STEPS_MAX).map(parseBytes),
+    }),
   };
   return kind === 'page' ? { kind, ...page } : { kind, ...page, ranges: parseRanges(json['ranges']) };
 }

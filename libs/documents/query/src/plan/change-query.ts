@@ -1,6 +1,6 @@
 /**
- * The query of a change returns a row whose condition has a mismatch, with the reason. If the query failed instead, so would the
- * repetition of a request that has been applied, before it finds its record.
+ * The query of a change returns a row whose condition has a mismatch, with the reason.
+ * So it fails like a row whose new value cannot be computed.
  */
 import { KEY_BYTES, literal, type MismatchError } from '@holdfast/expression';
 import { keyText } from '@holdfast/io';

@@ -1,6 +1,7 @@
 import type { DirectClient } from '@holdfast/client/direct';
-import { type Clock, utf8 } from '@holdfast/io';
+import { type Clock, utf8, Prng } from '@holdfast/io';
 import { type CoordinatorOptions, QueryCoordinator, type StatementRequest } from '@holdfast/query';
+import { ChangeRunner } from '@holdfast/transactions';
 import { SimulatedCluster } from '@holdfast/sim';
 import type { Operation, Transport } from '@holdfast/transport';
 import { OpKind } from '@holdfast/wire';
@@ -33,8 +34,11 @@ function runner(intercept: (operation: Operation, send: () => void) => void, opt
   const submit: Transport['submit'] = (operation, sink, tag) => {
     intercept(operation, () => client.submit(operation, sink, tag));
   };
-  const transport = { submit, deadlineMs: 5_000, parts: () => undefined } as unknown as Transport;
-  return new QueryCoordinator(transport, clock, options);
+  const transport = { clock, submit, deadlineMs: 5_000, parts: () => undefined } as unknown as Transport;
+  return new QueryCoordinator(transport, clock, {
+    ...options,
+    committer: new ChangeRunner(transport, new Prng(1)),
+  });
 }
 
 const general = (request: StatementRequest) =>

@@ -56,7 +56,16 @@ it('takes groups, joins and subqueries, and updates the rows that exist', () =>
 it('changes nothing if the query is invalid or has unusable rows', () =>
   withUsers(501, async (client) => {
     for (const [rest, code, detail] of [
-      ['SELECT * FROM users', 'HF_QUERY_TOO_LARGE', 'in a migration or as a job'],
+      [
+        `(_key) SELECT _key || x FROM users, UNNEST([${Array.from('abcdefghijklmnopqrst', (x) => `'${x}'`).join()}]) x`,
+        'HF_QUERY_TOO_LARGE',
+        'more than 10000 rows: run it as a job',
+      ],
+      [
+        '(_key) SELECT CAST(COALESCE(n, 0) % 500 AS TEXT) FROM users ORDER BY n',
+        'HF_QUERY_INVALID',
+        'the key "0" twice',
+      ],
       ["(_key) SELECT 'same' FROM users LIMIT 2", 'HF_QUERY_INVALID', 'the key "same" twice'],
       ['(_key) SELECT n FROM users LIMIT 2', 'HF_QUERY_INVALID', 'a key is a string'],
       ['(_key, a) SELECT _key FROM users', 'HF_QUERY_INVALID', '1 values for 2 columns'],

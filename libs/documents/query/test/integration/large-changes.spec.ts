@@ -12,7 +12,12 @@ it('finishes the large changes of more callers than slow nodes can serve within 
   const keys = Array.from({ length: CALLERS * ROWS }, (_, i) => `${i % CALLERS}/${i}`);
   await cluster.settle(db.keyspace('default').setMany(keys.map((key) => [key, { n: 0 }] as const)));
   const update = (_: unknown, caller: number): Promise<unknown> =>
-    db.query(`UPDATE "default" SET n = n + 1 WHERE _key LIKE '${caller}/%'`, [], { pageSize: 2 }).changes();
+    db
+      .query(`UPDATE "default" SET n = n + 1 WHERE _key LIKE '${caller}/%'`, [], {
+        pageSize: 2,
+        atomic: false,
+      })
+      .changes();
   const results = await cluster.settle(Promise.all(Array.from({ length: CALLERS }, update)));
   expect(results).toMatchObject(results.map(() => ({ changed: ROWS, failed: 0, atomic: false })));
   const counts =
@@ -33,7 +38,7 @@ it('says how far a change had come when its keyspace was replaced', async () => 
     await db.keyspaces.create('t');
     return page(request);
   };
-  const change = db.query('UPDATE t SET n = 1 WHERE TRUE', [], { pageSize: 2 }).changes();
+  const change = db.query('UPDATE t SET n = 1 WHERE TRUE', [], { pageSize: 2, atomic: false }).changes();
   await expect(cluster.settle(change)).rejects.toThrow(
     /2 rows were changed up to the key "b".*the keyspace "t" has been replaced/,
   );

@@ -62,7 +62,7 @@ it('an idempotency key belongs to one statement, whose outcome can be looked up'
   await within(client.cluster.split('once', 'b'));
   await within(rows.set('c', 0, { idempotencyKey: 'of a put' }));
   const text = 'UPDATE once SET n = n + 1 WHERE n > 0';
-  const request = { text, parameters: [], idempotencyKey: utf8('raise'), rowsMax: 1 };
+  const request = { text, parameters: [], idempotencyKey: utf8('raise'), rowsMax: 1, atomic: false };
   await within(client.statements.page(request));
   expect(await within(client.operation('raise'))).toMatchObject({ kind: OpKind.query, succeeded: false });
   for (let i = 0; i < 2; i++) expect(await within(change(text, 'raise'))).toMatchObject({ changed: 2 });

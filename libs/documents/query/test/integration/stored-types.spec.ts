@@ -294,11 +294,11 @@ describe('a change', () => {
     await expectInvalid(within(work), 'CAST(n AS NUMERIC)');
   });
 
-  it('stops at that row if it needs several batches', async () => {
+  it('changes none of many rows before that one', async () => {
     const rows = Array.from({ length: 700 }, (_, i) => [`a${1000 + i}`, { n: i === 650 ? '1' : 2 }]);
     const name = await create(Object.fromEntries(rows));
     await expectInvalid(query(`DELETE FROM ${name} WHERE n <> 1`), 'a1650');
-    expect(await query(`SELECT COUNT(*) AS n FROM ${name}`)).toEqual([{ n: 200 }]);
+    expect(await query(`SELECT COUNT(*) AS n FROM ${name}`)).toEqual([{ n: 700 }]);
   });
 });
 

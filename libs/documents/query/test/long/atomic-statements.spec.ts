@@ -1,7 +1,8 @@
 import { bytes, type QueryOptions } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
-import { type Clock, decodeUtf8, utf8 } from '@holdfast/io';
+import { type Clock, decodeUtf8, Prng, utf8 } from '@holdfast/io';
 import { QueryCoordinator, type StatementPage, type StatementRequest } from '@holdfast/query';
+import { ChangeRunner } from '@holdfast/transactions';
 import { SimulatedCluster } from '@holdfast/sim';
 import type { Operation, OpSink, Transport } from '@holdfast/transport';
 import { HoldfastError, OpKind } from '@holdfast/wire';
@@ -155,7 +156,7 @@ it.each([
   ["INSERT INTO t (_key) VALUES ('a') RETURNING _expires_at", 'cannot return _expires_at'],
   ['DELETE FROM t WHERE TRUE RETURNING COUNT(*)', 'no aggregates'],
   ['DELETE FROM t WHERE TRUE ORDER BY n', 'expected LIMIT'],
-  ['DELETE FROM t WHERE TRUE LIMIT 501', 'at most 500 rows'],
+  ['DELETE FROM t WHERE TRUE LIMIT 10001', 'at most 10000 rows'],
 ])('rejects %s', async (text, reason) => {
   expect(await failure(client.query(text).all())).toMatchObject({
     code: 'HF_QUERY_INVALID',
@@ -179,13 +180,17 @@ describe('UPDATE and DELETE', () => {
 
   it('stop at the batch of a row that fails, and say how far they have come', async () => {
     await create('stopped', { a: { n: 1 }, b: { n: 1 }, c: { n: 1 }, d: { n: 'two' }, z: { n: 1 } });
-    const query = client.query('UPDATE stopped SET n = n + 1 WHERE TRUE', [], { pageSize: 2 });
-    expect(await failure(query.all())).toMatchObject({
+    const query = client.query('UPDATE stopped SET n = n + 1 WHERE TRUE', [], { pageSize: 2, atomic: false });
+    const error = await failure(query.all());
+    expect(error).toMatchObject({
       outcome: 'unknown',
       detail: expect.stringContaining('2 rows were changed up to the key "b"') as unknown,
       changes: { changed: 2, failed: 1, failures: [{ key: 'd' }], atomic: false, through: 'b' },
     });
     expect((await all('SELECT n FROM stopped')).map(({ n }) => n)).toEqual([2, 2, 1, 'two', 1]);
+    await change("UPDATE stopped SET n = 1 WHERE _key = 'd'");
+    await change('UPDATE stopped SET n = n + 1 WHERE TRUE', [], { atomic: false, cursor: error.cursor });
+    expect(await all('SELECT DISTINCT n FROM stopped')).toEqual([{ n: 2 }]);
   });
 
   it.each([false, true])('change a row once that moves ahead in their index (global: %s)', async (global) => {
@@ -198,39 +203,68 @@ describe('UPDATE and DELETE', () => {
     while ((await within(client.indexes.describe(name, 'by_n'))).state !== 'ready') await cluster.pass(100);
     const text = `UPDATE ${name} SET n = n + 1000 WHERE n BETWEEN 0 AND 9000`;
     expect(JSON.stringify(await within(client.query(`EXPLAIN ${text}`).plan()))).toContain('by_n');
-    expect(await change(text, [], { pageSize: 3 })).toMatchObject({ changed: 10, atomic: false });
+    expect(await change(text, [], { pageSize: 3, atomic: false })).toMatchObject({
+      changed: 10,
+      atomic: false,
+    });
     expect(await all(`SELECT _key FROM ${name} WHERE n BETWEEN 1000 AND 1200`)).toHaveLength(10);
   });
 
   it.each([
-    ['new documents', 4, 'k', 'x'.repeat(800_000)],
-    ['keys', 80, 'k'.repeat(4000), ''],
-  ])('divide rows whose %s are too large for one transaction', async (_, count, prefix, pad) => {
-    const name = `wide_${count}`;
-    await create(
-      name,
-      Object.fromEntries(Array.from({ length: count }, (_row, i) => [prefix + i, { n: 0 }])),
-    );
-    const changes = await change(`UPDATE ${name} SET n = n + 1, pad = $1 WHERE TRUE`, [pad]);
-    expect(changes).toMatchObject({ changed: count, atomic: false });
-    expect(await all(`SELECT DISTINCT _revision FROM ${name} WHERE n = 1`)).toHaveLength(2);
-  });
+    ['new documents', 12, 'k', 'x'.repeat(800_000)],
+    ['keys', 300, 'k'.repeat(4000), ''],
+  ])(
+    'divide rows whose %s are too large for one transaction, but only on request',
+    async (_, count, prefix, pad) => {
+      const name = `wide_${count}`;
+      await create(
+        name,
+        Object.fromEntries(Array.from({ length: count }, (_row, i) => [prefix + i, { n: 0 }])),
+      );
+      const text = `UPDATE ${name} SET n = n + 1, pad = $1 WHERE TRUE`;
+      await expect(change(text, [pad])).rejects.toThrow('set atomic to false');
+      const changes = await change(text, [pad], { atomic: false });
+      expect(changes).toMatchObject({ changed: count, atomic: false });
+      expect(await all(`SELECT DISTINCT n FROM ${name}`)).toEqual([{ n: 1 }]);
+    },
+  );
 
-  it('are atomic up to 500 rows, and beyond that only refuse RETURNING', async () => {
+  it('are atomic up to 10,000 rows of 4 MiB with a unique index, and are refused beyond that', async () => {
     await create(
       'many',
-      numbered(501, (n) => ({ n })),
+      numbered(10_001, (n) => ({ n, pad: 'x'.repeat(420) })),
     );
-    expect(await change('UPDATE many SET x = 1 WHERE n > 0')).toMatchObject({ changed: 500, atomic: true });
-    expect(await all('SELECT DISTINCT _revision FROM many WHERE x = 1')).toHaveLength(1);
-    const refused = client.query('DELETE FROM many WHERE TRUE RETURNING _key').all();
-    expect(await failure(refused)).toMatchObject({ code: 'HF_QUERY_TOO_LARGE', outcome: 'not_applied' });
-    expect(await change('UPDATE many SET x = 2 WHERE TRUE')).toMatchObject({ changed: 501, atomic: false });
-    await within(client.indexes.create('many', 'by_u', ['u'], { unique: true }));
+    await all('CREATE UNIQUE INDEX by_u ON many (u)');
     while ((await within(client.indexes.describe('many', 'by_u'))).state !== 'ready') await cluster.pass(100);
-    // More new unique values than a transaction can have.
-    const unique = await change('UPDATE many SET u = n WHERE n < 300', [], { idempotencyKey: 'unique' });
-    expect(unique).toMatchObject({ changed: 300, atomic: false });
+    for (const [text, advice] of [
+      ['DELETE FROM many WHERE TRUE', 'set atomic to false'],
+      ['DELETE FROM many WHERE TRUE RETURNING _key', 'rows: change fewer rows'],
+    ])
+      expect(await failure(client.query(text, [], { idempotencyKey: text }).all())).toMatchObject({
+        code: 'HF_QUERY_TOO_LARGE',
+        outcome: 'not_applied',
+        detail: expect.stringContaining(advice),
+      });
+    const update = () => all('UPDATE many SET u = n WHERE n > 0 RETURNING u', [], { idempotencyKey: 'u' });
+    const rows = await update();
+    expect(rows).toHaveLength(10_000);
+    expect(await update()).toEqual(rows);
+    expect(await all('SELECT DISTINCT _revision FROM many WHERE n > 0')).toHaveLength(1);
+    await create('many_more');
+    expect(await change('INSERT INTO many_more SELECT * FROM many WHERE n > 0')).toMatchObject({
+      changed: 10_000,
+    });
+    const list = client.transact([
+      'DELETE FROM many WHERE n > 0',
+      'DELETE FROM many WHERE n = 0',
+      'SELECT 1',
+    ]);
+    await expect(within(list)).rejects.toThrow(
+      'statements.1: with this statement, the transaction changes 10001 rows',
+    );
+    expect(await change('DELETE FROM many WHERE TRUE', [], { atomic: false })).toMatchObject({
+      changed: 10_001,
+    });
   });
 
   it('take the first rows of an order, and return the new or the deleted ones', async () => {
@@ -293,23 +327,28 @@ describe('a repetition with the same idempotency key', () => {
       else client.submit(operation, sink, tag);
       if (operation.idempotencyKey !== undefined) sent++;
     };
-    const transport = { submit, deadlineMs: 5_000, parts: () => undefined } as unknown as Transport;
-    await failure(new QueryCoordinator(transport, clock).page({ ...request(text), ...options }));
+    const transport = { clock, submit, deadlineMs: 5_000, parts: () => undefined } as unknown as Transport;
+    await failure(
+      new QueryCoordinator(transport, clock, { committer: new ChangeRunner(transport, new Prng(1)) }).page({
+        ...request(text),
+        ...options,
+      }),
+    );
   }
 
   /** Runs a statement until it sends its first write of a row. @returns a function that lets it continue */
   async function holdWrite(given: StatementRequest): Promise<() => Promise<StatementPage>> {
     const [held, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const submit = (operation: Operation, sink: OpSink, tag: number): undefined => {
-      const { kind, transaction, idempotencyKey = utf8('') } = operation;
-      const isFirstAttempt = kind === OpKind.transaction && transaction.success.length > 0;
-      if (isFirstAttempt || decodeUtf8(idempotencyKey)?.startsWith('query-attempt-') === true) {
+      if (operation.kind === OpKind.transaction) {
         held.resolve();
         void released.promise.then(() => client.submit(operation, sink, tag));
       } else client.submit(operation, sink, tag);
     };
-    const transport = { submit, deadlineMs: 5_000, parts: () => undefined } as unknown as Transport;
-    const page = new QueryCoordinator(transport, clock).page(given);
+    const transport = { clock, submit, deadlineMs: 5_000, parts: () => undefined } as unknown as Transport;
+    const page = new QueryCoordinator(transport, clock, {
+      committer: new ChangeRunner(transport, new Prng(1)),
+    }).page(given);
     await within(held.promise);
     return () => {
       released.resolve();
@@ -317,7 +356,7 @@ describe('a repetition with the same idempotency key', () => {
     };
   }
 
-  it.each([1, 2, 3, 4, 5].flatMap((writes) => [1, 2].map((limit) => [writes, limit])))(
+  it.each([0, 1].flatMap((writes) => [1, 2].map((limit) => [writes, limit])))(
     'claims no further rows after an interruption at write %i, with LIMIT %i',
     async (writes, limit) => {
       const name = `interrupted_${writes}_${limit}`;
@@ -342,9 +381,9 @@ describe('a repetition with the same idempotency key', () => {
         name,
         numbered(6, (n) => ({ n })),
       );
-      await interrupt(CLAIM(name, limit), 2);
+      await interrupt(CLAIM(name, limit), 0);
       await change(`UPDATE ${name} SET at = 0 WHERE n = 0`);
-      await interrupt(CLAIM(name, limit), 4);
+      await interrupt(CLAIM(name, limit), 1);
       const page = await within(client.statements.page(request(CLAIM(name, limit))));
       const claimed = await all(`SELECT _key, at, _revision FROM ${name} WHERE at > 0 ORDER BY n`);
       expect(claimed).toHaveLength(limit);
@@ -353,10 +392,10 @@ describe('a repetition with the same idempotency key', () => {
   );
 
   it.each([
-    { writes: 2, size: 6, options: { atomic: false } },
-    { writes: 3, size: 6, options: { atomic: false } },
-    { writes: 4, size: 10, options: { rowsMax: 4 } },
-    { writes: 3, size: 600, options: {} },
+    { writes: 0, size: 6, options: { atomic: false } },
+    { writes: 1, size: 6, options: { atomic: false } },
+    { writes: 1, size: 10, options: { rowsMax: 4, atomic: false } },
+    { writes: 1, size: 600, options: {} },
   ] as const)(
     'counts rows that no longer match: $writes writes, $size rows',
     async ({ writes, size, options }) => {
@@ -378,9 +417,9 @@ describe('a repetition with the same idempotency key', () => {
   it('counts a row that an interrupted request has changed after a conflict', async () => {
     await create('contended', { a: { n: 0 } });
     const text = 'UPDATE contended SET done = TRUE WHERE done IS NULL';
-    await interrupt(text, 2, { atomic: false });
+    await interrupt(text, 0, { atomic: false });
     await change('UPDATE contended SET n = 1 WHERE TRUE');
-    await interrupt(text, 4, { atomic: false });
+    await interrupt(text, 1, { atomic: false });
     expect(await contents('contended')).toEqual({ a: { n: 1, done: true } });
     expect(await change(text, [], { idempotencyKey: text, atomic: false })).toMatchObject({ changed: 1 });
   });
@@ -389,25 +428,28 @@ describe('a repetition with the same idempotency key', () => {
     await within(client.keyspaces.create('forgotten', { retentionMs: 1_000 }));
     const rows = client.keyspace('forgotten');
     // The first batch is interrupted before or after its commit.
-    const texts = [2, 3].flatMap((writes) =>
+    const texts = [0, 1].flatMap((writes) =>
       ['n = 0', 'n >= 0'].map((where, i) => ({
         writes,
-        part: 2 * writes + i,
-        text: `UPDATE forgotten SET n = n + 1 WHERE part = ${2 * writes + i} AND ${where}`,
+        part: 2 * writes + i + 1,
+        text: `UPDATE forgotten SET n = n + 1 WHERE part = ${2 * writes + i + 1} AND ${where}`,
       })),
     );
     for (const { writes, part, text } of texts) {
       await within(
         rows.setMany(Array.from({ length: 6 }, (_, i) => [`${part}/${i}`, { part, n: 0 }] as const)),
       );
-      await interrupt(text, writes, { rowsMax: 4 });
+      await interrupt(text, writes, { rowsMax: 4, atomic: false });
     }
     for (let i = 0; i < 12; i++) {
       await cluster.pass(60_000);
       await within(rows.set('other', {}));
     }
     for (const { text } of texts)
-      expect(await change(text, [], { idempotencyKey: text, pageSize: 3 }), text).toMatchObject({
+      expect(
+        await change(text, [], { idempotencyKey: text, pageSize: 3, atomic: false }),
+        text,
+      ).toMatchObject({
         changed: 6,
       });
     expect(await all('SELECT DISTINCT n FROM forgotten WHERE part > 0')).toEqual([{ n: 1 }]);
@@ -418,33 +460,15 @@ describe('a repetition with the same idempotency key', () => {
       'copied',
       numbered(12, () => ({ n: 0 })),
     );
-    const given = request('UPDATE copied SET n = n + 1 WHERE n >= 0');
+    const given = { ...request('UPDATE copied SET n = n + 1 WHERE n >= 0'), atomic: false };
     const resume = await holdWrite({ ...given, rowsMax: 4 });
     await within(client.keyspace('copied').set('a1001', { n: 0 }));
     await within(client.cluster.split('copied', 'a1003'));
     const copy = await within(client.statements.page({ ...given, rowsMax: 9 }));
-    expect(copy.changes).toMatchObject({ changed: 4, through: 'a1006' });
+    expect(copy.changes).toMatchObject({ changed: 9, through: 'z1003' });
     expect(await resume()).toMatchObject({ cursor: copy.cursor, changes: copy.changes });
-    await change(given.text, [], { idempotencyKey: given.text, pageSize: 2 });
-    expect(await all('SELECT _key FROM copied WHERE n <> 1')).toEqual([{ _key: 'a1001' }]);
-  });
-
-  it('applies no delayed copy of a batch that was divided for its size', async () => {
-    await create(
-      'claimed',
-      numbered(300, (n) => ({ n, times: 0 })),
-    );
-    await within(client.indexes.create('claimed', 'by_u', ['u'], { unique: true }));
-    while ((await within(client.indexes.describe('claimed', 'by_u'))).state !== 'ready')
-      await cluster.pass(100);
-    const given = request('UPDATE claimed SET u = n, times = times + 1 WHERE TRUE');
-    const resume = await holdWrite(given);
-    const { cursor, changes } = await within(client.statements.page(given));
-    expect(changes).toMatchObject({ changed: 150, atomic: false });
-    await within(client.indexes.delete('claimed', 'by_u'));
-    expect(await resume()).toMatchObject({ cursor, changes });
-    await within(client.statements.page({ ...given, cursor }));
-    expect(await all('SELECT DISTINCT times FROM claimed')).toEqual([{ times: 1 }]);
+    await change(given.text, [], { idempotencyKey: given.text, pageSize: 2, atomic: false });
+    expect(await all('SELECT DISTINCT n FROM copied')).toEqual([{ n: 1 }]);
   });
 
   it('counts a row that a repetition has changed while the first request was waiting', async () => {
@@ -483,7 +507,7 @@ describe('a repetition with the same idempotency key', () => {
     const rows = client.keyspace('late');
     await within(rows.set('a', { n: 0 }));
     const text = 'UPDATE late SET n = n + 1 WHERE n >= 0 LIMIT 1';
-    await interrupt(text, 2);
+    await interrupt(text, 0);
     for (let i = 0; i < 12; i++) {
       await cluster.pass(60_000);
       await within(rows.set('other', {}));
@@ -494,7 +518,7 @@ describe('a repetition with the same idempotency key', () => {
     expect(await contents('late')).toEqual({ a: { n: 1 }, other: {} });
   });
 
-  it('returns one result to concurrent requests, also with rows that are too large for the record', async () => {
+  it('returns one result to concurrent requests', async () => {
     await create(
       'twice',
       numbered(8, (n) => ({ n, pad: 'x'.repeat(20_000) })),
@@ -509,29 +533,26 @@ describe('a repetition with the same idempotency key', () => {
     expect(await all('SELECT _key FROM twice WHERE at IS NOT NULL')).toHaveLength(1);
   });
 
-  it('returns small rows after their revision has gone, and for large ones says that it was applied', async () => {
+  it('returns small and large rows after their revision has gone', async () => {
     await within(client.keyspaces.create('brief', { retentionMs: 1_000 }));
     const rows = client.keyspace('brief');
     await within(
       rows.setMany([
-        ['a', { n: 1, pad: 'x'.repeat(20_000) }],
+        ['a', { n: 1, pad: 'x'.repeat(900_000) }],
         ['b', { n: 2 }],
         ['c', { n: 3 }],
         ['d', { n: 4 }],
       ]),
     );
     const [large, small] = [1, 2].map((limit) => request(CLAIM('brief', limit)));
-    await within(client.statements.page(large));
+    const whole = await within(client.statements.page(large));
     const first = await within(client.statements.page(small));
     for (let i = 0; i < 12; i++) {
       await cluster.pass(60_000);
       await within(rows.set('d', { n: 4 }));
     }
     expect(visible(await within(client.statements.page(small)))).toEqual(visible(first));
-    expect(await failure(client.statements.page(large))).toMatchObject({
-      code: 'HF_COMPACTED',
-      outcome: 'applied',
-    });
+    expect(visible(await within(client.statements.page(large)))).toEqual(visible(whole));
     expect(await all('SELECT _key FROM brief WHERE at IS NULL')).toEqual([{ _key: 'd' }]);
   });
 });

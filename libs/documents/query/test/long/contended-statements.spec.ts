@@ -69,11 +69,14 @@ describe.each([
   });
 
   it.each([
-    ['atomically', 400, true],
+    ['atomically', 2000, true],
     ['in batches', 600, false],
   ])('updates rows that are being patched %s, and loses no write', async (_how, rows, atomic) => {
     const name = await create(rows);
-    const update = client.query(`UPDATE ${name} SET a = a + 1 WHERE n >= 0`, [], named('update'));
+    const update = client.query(`UPDATE ${name} SET a = a + 1 WHERE n >= 0`, [], {
+      ...named('update'),
+      atomic: atomic ? undefined : false,
+    });
     const [changes, patches] = await besidePatches(name, () => update.changes());
     expect(changes).toMatchObject({ changed: rows, failed: 0, atomic });
     expect(await within(client.query(`SELECT SUM(a) AS a, SUM(b) AS b FROM ${name}`))).toEqual([

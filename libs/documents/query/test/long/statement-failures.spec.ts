@@ -1,7 +1,8 @@
 import type { QueryOptions } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
-import { type Clock, decodeUtf8, utf8 } from '@holdfast/io';
+import { type Clock, decodeUtf8, Prng, utf8 } from '@holdfast/io';
 import { QueryCoordinator, type StatementRequest } from '@holdfast/query';
+import { ChangeRunner } from '@holdfast/transactions';
 import { SimulatedCluster } from '@holdfast/sim';
 import type { Operation, OpSink, Transport } from '@holdfast/transport';
 import { HoldfastError, OpKind } from '@holdfast/wire';
@@ -40,8 +41,10 @@ function pageWithout(
     if (isLost(operation)) clock.schedule(operation.deadlineMs ?? 0, () => sink.failed(late, tag));
     else client.submit(operation, sink, tag);
   };
-  const transport = { submit, deadlineMs: 5_000, parts: () => undefined } as unknown as Transport;
-  return new QueryCoordinator(transport, clock).page({ ...request, parameters: [] });
+  const transport = { clock, submit, deadlineMs: 5_000, parts: () => undefined } as unknown as Transport;
+  return new QueryCoordinator(transport, clock, { committer: new ChangeRunner(transport, new Prng(1)) }).page(
+    { ...request, parameters: [] },
+  );
 }
 
 describe('atomicity', () => {
@@ -71,23 +74,25 @@ describe('atomicity', () => {
     expect(await change(text, { atomic: false })).toMatchObject({ changed: 0, failed: 1, atomic: false });
   });
 
-  it('holds for exactly as many rows as a page has, and a further row is on the next page', async () => {
-    await create('exact', { a: { n: 0 }, b: { n: 0 }, z: {} });
-    const text = 'UPDATE exact SET n = COALESCE(n, 0) + 1 WHERE TRUE';
-    const failing = await change('UPDATE exact SET n = n + 1 WHERE TRUE', { pageSize: 3 });
-    expect(failing).toMatchObject({ changed: 0, failed: 1, atomic: true });
-    const first = await within(client.statements.page({ text, parameters: [], rowsMax: 2 }));
+  it('does not depend on the size of a page, which limits only batches', async () => {
+    await create('exact', { a: { n: 0 }, b: { n: 0 }, z: { n: 0 } });
+    const request = { text: 'UPDATE exact SET n = n + 1 WHERE TRUE', parameters: [], rowsMax: 2 };
+    expect((await within(client.statements.page(request))).changes).toMatchObject({
+      changed: 3,
+      atomic: true,
+    });
+    const first = await within(client.statements.page({ ...request, atomic: false }));
     expect(first.changes).toMatchObject({ changed: 2, atomic: false });
-    await within(client.statements.page({ text, parameters: [], rowsMax: 2, cursor: first.cursor }));
-    expect(await all('SELECT n FROM exact')).toEqual([{ n: 1 }, { n: 1 }, { n: 1 }]);
+    await within(client.statements.page({ ...request, cursor: first.cursor }));
+    expect(await all('SELECT DISTINCT n FROM exact')).toEqual([{ n: 2 }]);
   });
 
   it('is refused with the limit that the rows exceed', async () => {
-    const keys = Array.from({ length: 300 }, (_, i) => `${'r'.repeat(1000)}${i}`);
+    const keys = Array.from({ length: 300 }, (_, i) => `${'r'.repeat(4000)}${i}`);
     await create('long_keys', Object.fromEntries(keys.map((key) => [key, { n: 0 }])));
     expect(await failure(client.query('DELETE FROM long_keys WHERE TRUE RETURNING n').all())).toMatchObject({
       code: 'HF_QUERY_TOO_LARGE',
-      detail: containing('its keys have 300790 bytes together, and the limit is 262144'),
+      detail: containing('the keys of a transaction have at most'),
     });
   });
 });
@@ -101,7 +106,7 @@ it('finishes a large change once it has begun, although its node is down for lon
   for (let runsMs = 5; runsMs < 200; runsMs += 15) {
     await slow.settle(db.keyspace('default').setMany(keys.map((key) => [key, { n: 0 }] as const)));
     const ended = db
-      .query('UPDATE "default" SET n = n + 1 WHERE TRUE', [], { pageSize: 2 })
+      .query('UPDATE "default" SET n = n + 1 WHERE TRUE', [], { pageSize: 2, atomic: false })
       .changes()
       .then(
         ({ changed }) => changed,
@@ -145,21 +150,6 @@ describe('an error after the write', () => {
     );
     expect(await failure(caught)).toMatchObject({ code: 'HF_BAD_REQUEST', outcome: 'not_applied' });
     expect(await all('SELECT _key FROM pending')).toEqual([{ _key: 'a' }]);
-  });
-
-  it('says applied when a repetition cannot read the rows again', async () => {
-    await create('repeated', { a: { pad: 'x'.repeat(20_000) } });
-    const request = {
-      text: 'DELETE FROM repeated WHERE TRUE RETURNING pad',
-      idempotencyKey: utf8('repeated'),
-    };
-    await within(pageWithout(() => false, request));
-    let hasBegun = false;
-    const readsAgain = ({ kind }: Operation): boolean => {
-      hasBegun ||= kind === OpKind.lookup;
-      return hasBegun && kind === OpKind.query;
-    };
-    expect(await failure(pageWithout(readsAgain, request))).toMatchObject({ outcome: 'applied' });
   });
 });
 

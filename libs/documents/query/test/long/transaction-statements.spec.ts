@@ -145,7 +145,10 @@ it('refuses what it could not isolate', async () => {
   const update = "UPDATE large SET n = -1 WHERE _key = 'k1000'";
   const refusals: readonly (readonly [string, (tx: Transaction) => unknown])[] = [
     ['cannot be part of a transaction', (tx) => tx.query('CREATE INDEX by_n ON large (n)')],
-    ['must fit into one transaction', (tx) => tx.query("DELETE FROM large WHERE _key < 'k1501'")],
+    [
+      'must fit into one transaction',
+      (tx) => tx.query('UPDATE large SET pad = $1 WHERE TRUE', ['x'.repeat(10_000)]),
+    ],
     ['needs a ready index', (tx) => tx.query('SELECT a._key FROM large a JOIN large b ON b.n = a.n')],
     ['await them', (tx) => void tx.query(update).catch(() => undefined)],
     [

@@ -306,7 +306,7 @@ it.each([
       await shop.set('c', 3);
       await shop.feeds.restart('search');
       const keys = (await world.drain('shop', 'changes')).map(({ body }) => body.key);
-      expect(keys.toSorted()).toEqual(isBehind ? [] : ['c']);
+      expect(keys).toEqual(isBehind ? [] : ['c']);
     });
   },
 );

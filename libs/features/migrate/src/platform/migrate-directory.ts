@@ -2,7 +2,6 @@
 import { randomInt } from 'node:crypto';
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 import type {
   ApplyMigrationsOptions,
@@ -163,8 +162,7 @@ function inProcess<T extends object>(files: readonly MigrationFile[], options: T
   return {
     ...options,
     keyspace: findRecordsKeyspace(files),
-    sleep: (delayMs: number) => sleep(delayMs),
-    wallMs: () => clock.wallMs(),
+    clock,
     random: new Prng(randomInt(2 ** 32)),
   };
 }

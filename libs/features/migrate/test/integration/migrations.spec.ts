@@ -45,8 +45,7 @@ class World {
     client: DirectClient = this.client,
   ): Promise<number> {
     return migrate(client, parse(files), {
-      sleep: (delayMs) => this.sleep(delayMs),
-      wallMs: () => this.#clock.wallMs(),
+      clock: this.#clock,
       random: new Prng(1),
       keyspace: 'migrations',
       ...options,
@@ -54,7 +53,7 @@ class World {
   }
 
   resolve(files: Files, resolution: Resolution): Promise<unknown> {
-    const options = { ...resolution, keyspace: 'migrations', wallMs: () => this.#clock.wallMs() };
+    const options = { ...resolution, keyspace: 'migrations', clock: this.#clock };
     return resolveMigrations(this.client, parse(files), options);
   }
 
@@ -478,7 +477,10 @@ it('does not divide a statement whose batches would depend on each other', async
   const world = new World();
   await world.run(async () => {
     await world.fill();
-    const files = { '1.sql': "INSERT INTO t (_key, n) SELECT 'z' || CAST(i AS TEXT), n FROM t" };
+    const files = {
+      '1.sql':
+        "INSERT INTO t (_key, n) SELECT x || CAST(i AS TEXT), n FROM t, UNNEST(['a', 'b', 'c', 'd', 'e', 'f', 'g']) AS x",
+    };
     await expect(world.migrate(files)).rejects.toMatchObject({ code: 'HF_QUERY_TOO_LARGE' });
     expect(await world.client.keyspace('t').count()).toBe(ROWS);
   });
@@ -601,13 +603,13 @@ it('says why a statement that is too large cannot be divided', FULL_SCALE_ONLY, 
   await world.run(async () => {
     await world.fill();
     await client.keyspaces.create('c');
-    await client.keyspace('t').set('k1003', { tags: Array.from({ length: 501 }, (_, i) => `e${i}`) });
+    await client.keyspace('t').set('k1003', { tags: Array.from({ length: 10_101 }, (_, i) => `e${i}`) });
     for (const [rest, reason] of [
       [
-        '_key, i FROM t WHERE _key IS NOT NULL ORDER BY _key OFFSET 100',
+        'e, 1 FROM t, UNNEST(tags) AS e ORDER BY e OFFSET 100',
         'cannot run in batches, because it has OFFSET',
       ],
-      ['DISTINCT CAST(i AS TEXT), i FROM t WHERE i > 5', 'cannot run in batches, because it has DISTINCT'],
+      ['DISTINCT e, 1 FROM t, UNNEST(tags) AS e', 'cannot run in batches, because it has DISTINCT'],
       ['e, 1 FROM t, UNNEST(tags) AS e', 'the row "k1003" of "t" is too much for a batch'],
     ]) {
       const message = await world.migrate(copy(rest)).catch(String);

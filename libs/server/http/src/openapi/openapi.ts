@@ -105,7 +105,12 @@ const PROBLEM: Json = {
     changes: {
       type: 'object',
       additionalProperties: true,
-      description: 'With `statement`, if a row has failed: the `changes` of its result.',
+      description:
+        'If a row of a statement has failed: the rows and their reasons, as in the `changes` of a result.',
+    },
+    cursor: {
+      type: 'string',
+      description: 'A change in batches: continues at the batch that has failed, with a new idempotency key.',
     },
     violation: {
       type: 'object',

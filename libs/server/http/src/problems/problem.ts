@@ -37,6 +37,16 @@ interface ProblemConflict {
   readonly key?: string;
 }
 
+/** An error whose problem document has further members. */
+export class ExtendedError extends HoldfastError {
+  readonly members: object;
+
+  constructor({ code, detail, outcome, retryable, retryAfterMs, conflict }: HoldfastError, members: object) {
+    super(code, { detail, outcome, retryable, retryAfterMs, conflict });
+    this.members = members;
+  }
+}
+
 /** Whether the caller can read a row. */
 export type MayRead = (keyspace: string, key: Uint8Array) => boolean;
 
@@ -55,6 +65,7 @@ export function toProblem(error: HoldfastError, requestId: string, mayRead: MayR
     ...(revision === undefined ? {} : { revision }),
     ...(conflict === undefined ? {} : { conflict: toProblemConflict(conflict, mayRead) }),
     ...(violation === undefined ? {} : { violation }),
+    ...(error instanceof ExtendedError && error.members),
   };
 }
 

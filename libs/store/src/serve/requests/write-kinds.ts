@@ -12,6 +12,7 @@ import {
   LARGE_TRANSACTION_VERSION,
   NEEDS_FORMAT_7,
   OpKind,
+  StepKind,
   RESTORED_STEP_VERSION,
   allSteps,
   findRetryOf,
@@ -240,7 +241,11 @@ function proposeTransaction(writes: WriteProposer, write: PendingWrite): void {
   }
   // The records of the cluster are JSON without a type.
   const suspects = allSteps(transaction).filter(
-    (step) => step.keyspace !== SYSTEM_KEYSPACE && step.isRestored !== true && isSuspect(step),
+    (step) =>
+      step.keyspace !== SYSTEM_KEYSPACE &&
+      step.isRestored !== true &&
+      step.kind !== StepKind.result &&
+      isSuspect(step),
   );
   if (suspects.length === 0) {
     const propose = (): void => proposeWithSettings(writes, write, transaction);

@@ -59,7 +59,10 @@ export const KEYSPACES: Readonly<Record<KeyspaceName, KeyspaceDefinition>> = {
   docs: {
     keys: keys(240),
     hotKeys: keys(8, 31),
-    schema: { properties: { due: { type: ['string', 'null'], format: 'date-time' } } },
+    schema: {
+      properties: { due: { type: ['string', 'null'], format: 'date-time' } },
+      additionalProperties: true,
+    },
     indexes: [
       { name: 'by-a', fields: ['a'], unique: false, permanent: true },
       {

@@ -98,7 +98,7 @@ it('refuses a result until the upgrade is finalized', async () => {
 it('keeps the largest result through a split, a merge and a restore', async () => {
   const objects = createStore();
   const source = new BackupCluster(1, objects);
-  const value = new Uint8Array(TRANSACTION_BYTES_MAX - 200).fill(7);
+  const value = utf8('{"changes":{"failures":[]}}'.padEnd(TRANSACTION_BYTES_MAX - 200));
   const expectKept = async (cluster: BackupCluster): Promise<void> => {
     const { replayed, last } = await attempt(cluster, 'once', [], [result(utf8(''))]);
     expect([replayed, last?.value.length]).toEqual([true, value.length]);

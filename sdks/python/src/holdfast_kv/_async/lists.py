@@ -1,4 +1,4 @@
-"""Several statements as one transaction, in one request. docs/reference/statement-lists.md has the rules."""
+"""Several statements as one transaction, in one request. docs/reference/transactions.md has the rules."""
 
 from collections.abc import Sequence
 from typing import Any

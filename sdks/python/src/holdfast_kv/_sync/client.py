@@ -249,14 +249,15 @@ class Client:
         parameters: Sequence[Any] = (),
         *,
         atomic: bool = True,
+        cursor: str | None = None,
         **options: Unpack[CommitOptions],
     ) -> Changes:
         """Runs a statement that changes rows or indexes. Raises `StatementError` if a row fails.
 
-        Up to 500 rows are changed atomically. More are changed in batches of one transaction each.
-        With `atomic=False`, the search for them can take longer than one deadline.
+        It changes all its rows or none, and at most 10,000. With `atomic=False`, an `UPDATE` or `DELETE`
+        changes any number in batches, from the `cursor` of an earlier `StatementError` on if one is given.
         """
-        return execute(self._transport, text, parameters, atomic, given(options, CommitOptions))
+        return execute(self._transport, text, parameters, atomic, cursor, given(options, CommitOptions))
 
     def lease(self, *, ttl_ms: int, **options: Unpack[CallOptions]) -> Lease:
         """Grants a lease that renews itself until it is revoked or lost. `ttl_ms` is 500 to a day."""

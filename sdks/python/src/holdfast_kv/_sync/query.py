@@ -145,11 +145,15 @@ def prepare_change(text: str, parameters: Sequence[Any]) -> dict[str, Any]:
 
 
 def execute(
-    transport: Transport, text: str, parameters: Sequence[Any], atomic: bool, options: dict[str, Any]
+    transport: Transport,
+    text: str,
+    parameters: Sequence[Any],
+    atomic: bool,
+    cursor: str | None,
+    options: dict[str, Any],
 ) -> Changes:
     statement = prepare_change(text, parameters) | ({} if atomic else {"atomic": False})
     changes = Changes()
-    cursor = None
     while True:
         body = statement | present(cursor=cursor)
         request = Request("POST", "/v1/query", "recorded", dict(options), body=body)
@@ -163,14 +167,16 @@ def execute(
         try:
             page = (transport.send(request, shapes.RESULT)).json
         except HoldfastError as error:
-            if cursor is None:
-                raise
-            raise statement_error(changes, error) from error
+            if error._changes is None:
+                if cursor is None:
+                    raise
+                raise statement_error(changes, error, cursor) from error
+            page = {"rows": [], "changes": error._changes}
         changes._add(page)
+        if changes.failed:
+            raise statement_error(changes, None, cursor)
         if (cursor := page.get("cursor")) is None:
             break
-    if changes.failed:
-        raise statement_error(changes, None)
     try:
         check_numbers(changes.rows)
     except HoldfastError as error:

@@ -3,12 +3,14 @@ import { parseExactJson } from '@holdfast/json';
 import {
   type ChangedRows,
   classifyStatement,
+  isWriting,
   type ResultColumn,
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
   sumOfChanges,
 } from '@holdfast/query';
+import { StatementError } from '@holdfast/transactions';
 import { badRequest, Consistency, HoldfastError } from '@holdfast/wire';
 import type { QueryOptions } from '../options.ts';
 import { idempotencyKeyBytes } from '../idempotency-key.ts';
@@ -16,7 +18,7 @@ import { QUERY } from '../arguments/generated/signatures.ts';
 import { checkMethods } from '../arguments/signature.ts';
 import { encodeParameters } from './parameters.ts';
 import type { Statement } from './sql-template.ts';
-import { StatementError, UnreadableRowsError } from './statement-error.ts';
+import { UnreadableRowsError } from './unreadable-rows.ts';
 import { readRevision } from '../read-revision.ts';
 
 /** See {@link Query.page}. */
@@ -56,10 +58,18 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
   #revision: Revision | undefined;
   #columns: readonly ResultColumn[] = [];
   readonly #warnings = new Set<string>();
+  /** The cursor with which the last page was loaded. */
+  #cursor: string | undefined;
   #awaited: Promise<T[]> | undefined;
   #written: Promise<StatementPage> | undefined;
 
-  constructor(text: string, load: LoadPage, bigint: boolean, abort?: Abort) {
+  constructor(
+    { text, cursor }: Pick<StatementRequest, 'text' | 'cursor'>,
+    load: LoadPage,
+    bigint: boolean,
+    abort?: Abort,
+  ) {
+    this.#cursor = cursor;
     this.#abort = abort;
     this.#text = text;
     this.#load = load;
@@ -83,7 +93,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
 
   /** The first page of a `SELECT`, or the last page of a writing statement. Only a page with a cursor has a successor. */
   #begin(): Promise<StatementPage> {
-    return writes(this.#text) ? (this.#written ??= this.#write()) : this.#next(undefined);
+    return isWriting(this.#text) ? (this.#written ??= this.#write()) : this.#next(undefined);
   }
 
   /** Runs a writing statement to its end. One that returns rows has a single page, so only its last page is kept. */
@@ -96,6 +106,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
   /** The `changes` of each page include those of the earlier pages. */
   async #next(previous: StatementPage | undefined): Promise<StatementPage> {
     const before = previous?.changes;
+    this.#cursor = previous?.cursor ?? this.#cursor;
     try {
       const page = await this.#load(previous);
       this.#revision = page.revision;
@@ -106,7 +117,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
     } catch (error) {
       // The outcome of this error is that of one page.
       throw before !== undefined && error instanceof HoldfastError
-        ? new StatementError(before, error)
+        ? new StatementError(before, error, this.#cursor)
         : error;
     }
   }
@@ -127,7 +138,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
       return;
     }
     yield* this.#parseReturned(rows);
-    if (changes.failed > 0) throw new StatementError(changes);
+    if (changes.failed > 0) throw new StatementError(changes, undefined, this.#cursor);
   }
 
   /** All at once, so that a caller gets each row either from the result or from the error. */
@@ -182,7 +193,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
    * statement; `HF_COMPACTED` when the revision of the cursor has left the retention window
    */
   async page(): Promise<QueryPage<T>> {
-    if (writes(this.#text)) throw badRequest('page() needs a SELECT');
+    if (isWriting(this.#text)) throw badRequest('page() needs a SELECT');
     let page = await this.#next(undefined);
     while (page.rows.length === 0 && page.cursor !== undefined) page = await this.#next(page);
     const { rows, cursor, revision } = page;
@@ -200,7 +211,7 @@ export class Query<T> implements AsyncIterable<T>, PromiseLike<T[]> {
   async changes(): Promise<ChangedRows & { readonly revision: Revision }> {
     const { changes, revision } = await this.#begin();
     if (changes !== undefined) return { ...changes, revision };
-    if (!writes(this.#text)) throw badRequest('the statement reads rows, and changes none');
+    if (!isWriting(this.#text)) throw badRequest('the statement reads rows, and changes none');
     const detail = 'the statement has been executed, but it changes an index and has no counts of rows';
     throw new HoldfastError('HF_BAD_REQUEST', { detail, outcome: 'applied' });
   }
@@ -220,7 +231,8 @@ export function queryOver<T>(
   abort?: Abort,
 ): Query<T> {
   const { consistency = 'strong', idempotencyKey, pageSize, bigint = false, at: _, ...rest } = options;
-  if (options.cursor !== undefined && writes(text)) throw badRequest('the option cursor needs a SELECT');
+  if (options.cursor !== undefined && options.atomic !== false && isWriting(text))
+    throw badRequest('the option cursor needs a SELECT, or atomic: false');
   const request: StatementRequest = Object.assign(rest, encodeParameters(parameters), {
     revision: readRevision(options),
     text,
@@ -232,12 +244,7 @@ export function queryOver<T>(
   // The first page is small, for a short delay. Further pages are large, for fewer requests.
   const load: LoadPage = (previous) =>
     runner.page(previous === undefined ? request : { ...request, cursor: previous.cursor, isStreamed: true });
-  return new Query(text, load, bigint, abort);
-}
-
-/** Whether a statement changes rows or indexes. */
-export function writes(text: string): boolean {
-  return ['write', 'drop'].includes(classifyStatement(text));
+  return new Query(request, load, bigint, abort);
 }
 
 /** @throws HoldfastError `HF_BAD_REQUEST` when a number would change */

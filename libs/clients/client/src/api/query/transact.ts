@@ -1,22 +1,21 @@
 /** The arguments and the results of {@link Client.transact}. */
 import type { Revision } from '@holdfast/io';
+import type { ChangedRows, ResultColumn } from '@holdfast/query';
 import {
-  type ChangedRows,
   checkList,
   isWritingList,
   type ListFailure,
   type ListRequest,
   type ListResult,
-  type ResultColumn,
   type RowBounds,
-} from '@holdfast/query';
+} from '@holdfast/transactions';
 import type { CallOptions, Named, NewMessage } from '@holdfast/transport';
 import { describeRow, HoldfastError } from '@holdfast/wire';
 import { idempotencyKeyBytes } from '../idempotency-key.ts';
 import { encodeParameters } from './parameters.ts';
 import { parseRow, toStatement } from './query.ts';
 import type { Statement } from './sql-template.ts';
-import { UnreadableRowsError } from './statement-error.ts';
+import { UnreadableRowsError } from './unreadable-rows.ts';
 
 /** A statement with the number of rows that it must change, or for a `SELECT`, return. */
 export interface ExpectedStatement {

@@ -1,6 +1,6 @@
 import { HoldfastError } from '@holdfast/client';
 import { type Random, randomInteger } from '@holdfast/io';
-import { type BatchProgress, Checkpoint, runInBatches } from '@holdfast/migrate';
+import { type BatchProgress, Checkpoint, runInBatches } from '@holdfast/transactions';
 import { violation } from '../checker/compare.ts';
 import type { Session } from '../clients/session.ts';
 import { BACKFILLED_KEYSPACE, KEYSPACE, OTHER_KEYSPACE, send } from './context.ts';
@@ -31,7 +31,7 @@ export class BackfillModel {
     let attemptsLeft = randomInteger(random, 1, 4);
     const run = runInBatches<BatchProgress>({
       client,
-      sleep: (delayMs) => clock.sleep(delayMs),
+      clock: { monotonicMs: () => clock.nowMs(), schedule: (delayMs, task) => clock.schedule(delayMs, task) },
       random,
       text: toStatement(number),
       parameters: [],

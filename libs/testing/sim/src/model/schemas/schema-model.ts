@@ -109,7 +109,11 @@ export class SchemaModel {
       this.#tolerated = undefined;
     }
     const change = this.#current;
-    const schema = { $comment: String(this.#changes.length), properties: { level: { enum: change.levels } } };
+    const schema = {
+      $comment: String(this.#changes.length),
+      properties: { level: { enum: change.levels } },
+      additionalProperties: true,
+    };
     const request: Promise<SchemaInfo | void> =
       change.levels === undefined
         ? client.schemas.delete(TYPED_KEYSPACE, call)

@@ -582,7 +582,8 @@ const KeyInterval_7c83 = is.object({
   end: is.byteArray,
   start: is.byteArray,
 }, 'end', 'start');
-const TransactionState_808c = is.object({
+const TransactionState_312a = is.object({
+  changedRowsMax: is.number,
   interval: KeyInterval_7c83,
   isChecked: is.boolean,
   isPartial: is.boolean,
@@ -590,7 +591,7 @@ const TransactionState_808c = is.object({
   readCommitted: is.boolean,
   writes: is.arrayOf(RequestedStep_dbc2),
 }, 'writes');
-const StatementRequest_80ed = is.object({
+const StatementRequest_6770 = is.object({
   atomic: is.oneOf(false),
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
   cursor: is.unicode,
@@ -615,7 +616,7 @@ const StatementRequest_80ed = is.object({
   signal: AbortSignalLike_a4c7,
   tenant: is.number,
   text: is.unicode,
-  transaction: TransactionState_808c,
+  transaction: TransactionState_312a,
 }, 'parameters', 'text');
 const DeliveryMeter_a49d = is.implementing('of the type DeliveryMeter', 'payForMessage', 'refundDeliveries');
 const WriteOptions_5b4a = is.object({
@@ -1400,7 +1401,7 @@ export const CLIENT = {
   watch: throws({ query: WatchQuery_80fe, sink: WatchSink_0357 }),
 };
 export const STATEMENTS = {
-  page: rejects({ request: StatementRequest_80ed }),
+  page: rejects({ request: StatementRequest_6770 }),
 };
 export const COORDINATION = {
   grantLease: rejects({ ttlMs: is.number, options: is.optional(WriteOptions_5b4a) }),
@@ -1556,15 +1557,6 @@ export const MIGRATIONS = {
   resolve: rejects({ files: is.arrayOf(Object_cc7b), options: Object_ce07 }),
   compare: rejects({ files: is.arrayOf(Object_cc7b), options: ComparisonOptions_9210 }),
 };
-export const TRANSACTION = {
-  in: throws({ keyspace: Keyspace_c416 }),
-  fence: throws({ fence: REFINED['Fence'] }),
-  enqueue: throws({ queue: Queue_9a41, body: is.anything, options: is.optional(MessageOptions_37f9) }),
-  acknowledge: throws({ message: REFINED['acknowledge(message)'] }),
-  cancel: throws({ queue: Queue_9a41, id: is.unicode, options: is.optional(MessageStepOptions_879d) }),
-  reschedule: throws({ queue: Queue_9a41, id: is.unicode, delayMs: is.number, options: is.optional(MessageStepOptions_879d) }),
-  query: throws({ statement: is.union({ string: is.unicode, object: Statement_b4fa }), parameters: is.optional(REFINED['readonly unknown[]']), options: is.optional(JsonOptions_0bc6) }),
-};
 export const KEYSPACE = {
   queue: throws({ name: is.unicode, options: is.optional(Object_20b2) }),
   watch: throws({ options: is.optional(WatchCallOptions_ebab) }),
@@ -1600,6 +1592,15 @@ export const TRANSACTION_KEYS = {
   increment: rejects({ key: REFINED['key: Key'], delta: is.optional(REFINED['increment(delta)']), options: is.optional(IncrementStepOptions_79ec) }),
   delete: throws({ key: REFINED['key: Key'] }),
   scan: throws({ options: is.optional(Pick_b9f1) }),
+};
+export const TRANSACTION = {
+  in: throws({ keyspace: Keyspace_c416 }),
+  fence: throws({ fence: REFINED['Fence'] }),
+  enqueue: throws({ queue: Queue_9a41, body: is.anything, options: is.optional(MessageOptions_37f9) }),
+  acknowledge: throws({ message: REFINED['acknowledge(message)'] }),
+  cancel: throws({ queue: Queue_9a41, id: is.unicode, options: is.optional(MessageStepOptions_879d) }),
+  reschedule: throws({ queue: Queue_9a41, id: is.unicode, delayMs: is.number, options: is.optional(MessageStepOptions_879d) }),
+  query: throws({ statement: is.union({ string: is.unicode, object: Statement_b4fa }), parameters: is.optional(REFINED['readonly unknown[]']), options: is.optional(JsonOptions_0bc6) }),
 };
 export const DIRECT_CLIENT = {
   parts: throws({ keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }) }),

@@ -1,0 +1,143 @@
+import type { KeyInterval, Revision } from '@holdfast/io';
+import { Consistency, HoldfastError } from '@holdfast/wire';
+import { ATOMIC_ROWS_MAX, ExcessError, SELECTED_CHARS_MAX } from '../language/atomic-limits.ts';
+import type { PlannedStatement } from '../change/plan-statement.ts';
+import type { FoundRow } from '../change/row-change.ts';
+import { readFoundRows } from '../change/row-writes.ts';
+import type { InsertedPart } from './insert-source.ts';
+import { type KeyspaceReader, remainingMs, type RequestScope } from './keyspace-reader.ts';
+import { isLateError, type SelectPage } from './result-page.ts';
+import type { ResultPosition } from './statement-cursor.ts';
+
+/** A row that is being updated is in memory as text, as a document, and as the new document. */
+const UPDATE_COPIES = 3;
+/** An update with at most this many bytes is never refused for its memory. */
+const SMALL_UPDATE_BYTES = 64 * 1024;
+
+/** The share of its remaining time in which an atomic change must find all its rows. The rest is for the write, or for the error. */
+const ATOMIC_SEARCH_SHARE = 0.9;
+/** The share after which a batch stops searching, so that the rows that it has found can still be changed. */
+const BATCH_SEARCH_SHARE = 0.5;
+/** Rows and index entries after which a batch stops searching, once the ranges have answered. */
+const BATCH_READS_MAX = 100_000;
+
+/** The results of the query of a change at one revision. */
+export interface Selection {
+  readonly revision: Revision;
+  /** Only an `INSERT … SELECT` has several. */
+  readonly parts: readonly { readonly planned: PlannedStatement; readonly rows: readonly FoundRow[] }[];
+  /** The order key of each row. */
+  readonly orders: readonly Uint8Array[];
+  /** The last key that a batch covers. Undefined when the statement has no rows after these. */
+  readonly through?: Uint8Array | undefined;
+}
+
+/** Finds the rows of one change. Its methods throw `HoldfastError`, which can be an {@link ExcessError}. */
+export class ChangeSearch {
+  readonly #scope: RequestScope;
+  readonly #reader: KeyspaceReader;
+  readonly #advice: string;
+
+  /** @param advice what works if the statement is too much for one transaction */
+  constructor(scope: RequestScope, reader: KeyspaceReader, advice: string) {
+    this.#scope = scope;
+    this.#reader = reader;
+    this.#advice = advice;
+  }
+
+  /** Returns the memory of its rows. */
+  release(): void {
+    this.#scope.memory.release(this);
+  }
+
+  /** @param keys those that are searched; undefined = all */
+  async findAll(
+    parts: Iterable<InsertedPart> | AsyncIterable<InsertedPart>,
+    keys: readonly KeyInterval[] | undefined,
+  ): Promise<Selection> {
+    const endsAtMs = this.#getEndMs(ATOMIC_SEARCH_SHARE);
+    const rowsMax = Math.min(ATOMIC_ROWS_MAX, this.#scope.request.transaction?.changedRowsMax ?? Infinity);
+    const found: Selection['parts'][number][] = [];
+    const orders: Uint8Array[] = [];
+    let [inserted, chars, revision] = [0, 0, 0];
+    for await (const { planned, ...part } of parts) {
+      const rows: FoundRow[] = [];
+      let position: ResultPosition | undefined;
+      inserted += planned.insertion?.keys.length ?? 0;
+      chars += part.chars;
+      do {
+        // A change must not take a weak default from its keyspace.
+        const page: SelectPage = await this.#reader
+          .select({ plan: planned.plan, keys }, { consistency: Consistency.strong, endsAtMs })
+          .page(position, rowsMax + 1 - orders.length, part.revision);
+        ({ position, revision } = page);
+        orders.push(...page.orders);
+        if (Math.max(inserted, orders.length) > rowsMax)
+          throw new ExcessError(`this one has more than ${rowsMax} rows`, this.#advice);
+        if (page.isLate === true) throw this.#lateError();
+        rows.push(...(await this.#read(planned, page.rows, chars)));
+        chars += countChars(page.rows);
+      } while (position !== undefined);
+      found.push({ planned, rows });
+    }
+    return { revision: revision as Revision, parts: found, orders };
+  }
+
+  /**
+   * The next rows after a key. Batches proceed in key order, also through an index, and no statement changes a key. So each batch can
+   * read the latest state without meeting a row that an earlier one has changed.
+   */
+  async findBatch(
+    planned: PlannedStatement,
+    after: Uint8Array | undefined,
+    rowsMax: number,
+  ): Promise<Selection> {
+    const statement = { plan: planned.plan, keys: this.#reader.rows.keys };
+    const options = { consistency: Consistency.strong, readsMax: BATCH_READS_MAX };
+    // Only a further row tells whether a full batch has all of them.
+    const search = (share: number): Promise<SelectPage> =>
+      this.#reader
+        .select(statement, { ...options, endsAtMs: this.#getEndMs(share) })
+        .page(after && { revision: 0, given: 0, after }, rowsMax + 1, 0);
+    const { revision, rows, orders, position } = await search(BATCH_SEARCH_SHARE).catch((error: unknown) => {
+      if (!isLateError(error)) throw error;
+      return search(1);
+    });
+    const parts = [{ planned, rows: await this.#read(planned, rows.slice(0, rowsMax), 0) }];
+    return {
+      revision,
+      parts,
+      orders,
+      through: rows.length > rowsMax ? orders[rowsMax - 1] : position?.after,
+    };
+  }
+
+  /** @param earlierChars those of the rows that are in memory already */
+  #read(
+    planned: PlannedStatement,
+    results: readonly string[],
+    earlierChars: number,
+  ): Promise<readonly FoundRow[]> {
+    const chars = earlierChars + countChars(results);
+    if (chars > SELECTED_CHARS_MAX)
+      throw new ExcessError(`its rows have more than ${SELECTED_CHARS_MAX} characters`, this.#advice);
+    this.#scope.memory.resize(this, UPDATE_COPIES * chars, SMALL_UPDATE_BYTES);
+    return readFoundRows(planned, results, this.#scope.pacing);
+  }
+
+  #getEndMs(share: number): number {
+    const { endsAtMs, clock } = this.#scope;
+    return endsAtMs - (1 - share) * (endsAtMs - clock.monotonicMs());
+  }
+
+  #lateError(): HoldfastError {
+    const detail = `the statement has not found all its rows in time, and has changed none: use an index or a longer deadline, or ${this.#advice}`;
+    // A retry in the rest of this deadline could only replace this error by one without advice.
+    const retryAfterMs = Math.ceil(remainingMs(this.#scope));
+    return new HoldfastError('HF_DEADLINE_EXCEEDED', { detail, outcome: 'not_applied', retryAfterMs });
+  }
+}
+
+function countChars(texts: readonly string[]): number {
+  return texts.reduce((sum, { length }) => sum + length, 0);
+}

@@ -1,0 +1,27 @@
+import type { OpResult, ScanOperation } from '@holdfast/transport';
+import type { StatementRequest, StatementRunner } from '@holdfast/query';
+
+/** Runs the statements of one change. */
+export interface StatementAccess {
+  readonly client: {
+    readonly statements: StatementRunner;
+    execute(operation: ScanOperation): Promise<OpResult>;
+  };
+  /** Called before each attempt and each page. It ends the run by throwing. */
+  readonly checkStop: () => void;
+}
+
+/** One column of all results of a query. @throws HoldfastError */
+export async function* readColumn(
+  access: StatementAccess,
+  request: Pick<StatementRequest, 'text' | 'parameters' | 'transaction'>,
+  column: string,
+): AsyncGenerator<unknown, void, undefined> {
+  let cursor: string | undefined;
+  do {
+    const page = await access.client.statements.page({ ...request, cursor });
+    for (const row of page.rows) yield (JSON.parse(row) as Record<string, unknown>)[column];
+    ({ cursor } = page);
+    if (cursor !== undefined) access.checkStop();
+  } while (cursor !== undefined);
+}

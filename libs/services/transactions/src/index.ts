@@ -1,0 +1,24 @@
+export { BATCH_KEYS_MAX } from './batches/batch-size.ts';
+export { Checkpoint, type Effects, isUnchangedSince, joinEffects, putJson } from './batches/checkpoint.ts';
+export { type BatchProgress, checkChange, runInBatches } from './batches/series.ts';
+export { ChangeRunner } from './changes/change-runner.ts';
+export { findOperation, generateStatementKey } from './changes/statement-keys.ts';
+export { StatementError } from './changes/statement-error.ts';
+export { type Attempt, FIRST_KEY, type ReadInterval, readName } from './interactive/attempt.ts';
+export { CoordinatedParts, toFence } from './interactive/coordinated-parts.ts';
+export { InteractiveTransactions } from './interactive/interactive-transactions.ts';
+export type { PendingWrites } from './interactive/pending-writes.ts';
+export type { PageRunner, TransactionStatements } from './interactive/transaction-statements.ts';
+export { ListTransactions } from './lists/list-transactions.ts';
+export {
+  checkList,
+  isWritingList,
+  LIST_STATEMENTS_MAX,
+  type ListedStatement,
+  type ListFailure,
+  type ListPagesRequest,
+  type ListRequest,
+  type ListResult,
+  type ListRunner,
+  type RowBounds,
+} from './lists/statement-list.ts';

@@ -12,6 +12,7 @@ A parameter `**options` takes the members of its class, such as `ReadOptions`, a
 
 from ._async.access import AsyncAccess
 from ._async.admin import AsyncIndexes, AsyncKeyspaces
+from ._async.atomic import AsyncAtomic, AsyncAtomicSteps
 from ._async.batch import AsyncBatch
 from ._async.client import AsyncClient
 from ._async.cluster import AsyncCluster
@@ -20,15 +21,17 @@ from ._async.feeds import AsyncFeeds
 from ._async.keyspace import AsyncKeyspace, AsyncScan
 from ._async.lease import AsyncLease
 from ._async.lock import AsyncLock
+from ._async.message import AsyncMessage
 from ._async.migrations import AsyncMigrations
 from ._async.query import AsyncQuery
-from ._async.queue import AsyncMessage, AsyncQueue, AsyncWorker
+from ._async.queue import AsyncQueue
 from ._async.renewal import AsyncLossSignal
 from ._async.schedules import AsyncSchedules
 from ._async.schemas import AsyncSchemas
-from ._async.transaction import AsyncAtomic, AsyncAtomicSteps, AsyncTransaction
+from ._async.transaction import AsyncTransaction
 from ._async.watch import AsyncWatch
 from ._async.webhooks import AsyncWebhooks
+from ._async.worker import AsyncWorker
 from ._codecs import BYTES, JSON, TEXT, Codec
 from ._declarations import Comparison, Declaration, DeclaredIndex, DeclaredKeyspace, Question, ViolationCount
 from ._errors import (
@@ -151,6 +154,7 @@ from ._results import (
 )
 from ._sync.access import Access
 from ._sync.admin import Indexes, Keyspaces
+from ._sync.atomic import Atomic, AtomicSteps
 from ._sync.batch import Batch
 from ._sync.client import Client
 from ._sync.cluster import Cluster
@@ -159,15 +163,17 @@ from ._sync.feeds import Feeds
 from ._sync.keyspace import Keyspace, Scan
 from ._sync.lease import Lease
 from ._sync.lock import Lock
+from ._sync.message import Message
 from ._sync.migrations import Migrations
 from ._sync.query import Query
-from ._sync.queue import Message, Queue, Worker
+from ._sync.queue import Queue
 from ._sync.renewal import LossSignal
 from ._sync.schedules import Schedules
 from ._sync.schemas import Schemas
-from ._sync.transaction import Atomic, AtomicSteps, Transaction
+from ._sync.transaction import Transaction
 from ._sync.watch import Watch
 from ._sync.webhooks import Webhooks
+from ._sync.worker import Worker
 
 __all__ = [
     "BYTES",

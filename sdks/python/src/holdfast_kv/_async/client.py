@@ -30,8 +30,10 @@ from .._protocol import Request, present, resource_path, segment
 from .._results import Changes, MigrationEvent, RateLimitResult, TransactResult, from_json
 from .access import AsyncAccess
 from .admin import AsyncIndexes, AsyncKeyspaces
+from .atomic import AsyncAtomic
 from .batch import AsyncBatch
 from .cluster import AsyncCluster
+from .conflict_loop import run_transaction
 from .election import AsyncElection
 from .keyspace import AsyncKeyspace
 from .lease import AsyncLease, grant
@@ -42,7 +44,7 @@ from .pagination import AsyncRows
 from .query import AsyncQuery, execute
 from .queue import AsyncQueue
 from .schemas import AsyncSchemas
-from .transaction import AsyncAtomic, AsyncTransaction, run_transaction
+from .transaction import AsyncTransaction
 from .transport import AsyncTransport, parse_gateways
 from .webhooks import AsyncWebhooks
 

@@ -1,19 +1,17 @@
-"""Queues and their workers. docs/guide/queues.md describes their guarantees."""
+"""Queues. docs/guide/queues.md describes their guarantees."""
 
 from __future__ import annotations
 
 import itertools
-import sys
 from collections.abc import AsyncIterator, Callable, Sequence
-from functools import cached_property, partial
+from functools import partial
 from types import EllipsisType
-from typing import Any, Generic, Self, TypeVar, Unpack
+from typing import Any, Generic, TypeVar, Unpack
 
-from .. import _shapes as shapes
 from .._arguments import checks_arguments
-from .._asyncio_runtime import BulkInput, Flag, Returns, check_callback, checked, outside_cancel_scopes, spawn
+from .._asyncio_runtime import BulkInput, Returns, check_callback
 from .._callbacks import check_plain_callback
-from .._codecs import encode_json, from_model, readable, to_model
+from .._codecs import encode_json, from_model, readable
 from .._errors import HoldfastError, bad_request
 from .._generated import responses
 from .._generated.options import MessageOptions
@@ -28,32 +26,20 @@ from .._options import (
     ReplaceOptions,
     given,
 )
-from .._process import current_process
 from .._protocol import Request, Response, positive, present, resource_path
 from .._results import BatchError, StoredMessage, from_json
-from .._retries import backoff_ms, now_ms
 from .bulk import AsyncBulkCall, Entry
-from .connections import AsyncSlots
+from .message import MESSAGES_MAX, POLL_MS, AsyncMessage
 from .pagination import AsyncRows
 from .polls import AsyncPolls
-from .renewal import AsyncLossSignal, is_transient, keep_alive
-from .transport import AsyncTransport, logger
+from .transport import AsyncTransport
+from .worker import AsyncWorker
 
 T = TypeVar("T")
 
-_MESSAGES_MAX = 100
 _BATCH_BYTES_MAX = 256 * 1024
-# A worker receives ahead while its handlers take less than this on average.
-_QUICK_HANDLER_MS = 100
-# Messages that were received ahead then go back to their queue, so that another worker can take them.
-_PREFETCHED_MS_MAX = 1000
 _VISIBILITY_MS_DEFAULT = 30_000
 _VISIBILITY_MS_MAX = 43_200_000
-# A poll runs to its end although its caller has left, so that no delivered message is dropped.
-_POLL_MS = 1000
-_ERROR_CHARS_MAX = 2000
-# The delivery has ended, or its handler has run out of time. The queue recovers from both.
-_LOST_DELIVERY = ("HF_RECEIPT_STALE", "HF_DEADLINE_EXCEEDED")
 
 
 @checks_arguments
@@ -106,7 +92,7 @@ class AsyncQueue(Generic[T]):
 
         # The limits are fixed, so that a repeated call has the same batches.
         def fits(count: int, size: int) -> bool:
-            return count <= _MESSAGES_MAX and size <= _BATCH_BYTES_MAX
+            return count <= MESSAGES_MAX and size <= _BATCH_BYTES_MAX
 
         try:
             return await call.run(messages, partial(self._encode, checked), lambda: fits, send)
@@ -161,7 +147,7 @@ class AsyncQueue(Generic[T]):
         checked = given(options, CallOptions)
         with AsyncPolls(self._transport, wait_ms and positive("wait_ms", wait_ms)) as polls:
             while True:
-                poll_ms = await polls.next_wait_ms(_POLL_MS)
+                poll_ms = await polls.next_wait_ms(POLL_MS)
                 messages = await self._poll(max_messages, visibility_ms, poll_ms, checked)
                 if messages or polls.has_ended:
                     return messages
@@ -218,10 +204,10 @@ class AsyncQueue(Generic[T]):
             positive("timeout_ms", timeout_ms)
         positive("concurrency", concurrency)
         if prefetch is None:
-            prefetch = min(concurrency - 1, _MESSAGES_MAX)
-        if type(prefetch) is not int or not 0 <= prefetch <= _MESSAGES_MAX:
-            raise bad_request(f"prefetch must be an integer from 0 to {_MESSAGES_MAX}, not {prefetch!r}")
-        return AsyncWorker(self, handler, concurrency, prefetch, visibility_ms, timeout_ms, on_error or _log)
+            prefetch = min(concurrency - 1, MESSAGES_MAX)
+        if type(prefetch) is not int or not 0 <= prefetch <= MESSAGES_MAX:
+            raise bad_request(f"prefetch must be an integer from 0 to {MESSAGES_MAX}, not {prefetch!r}")
+        return AsyncWorker(self, handler, concurrency, prefetch, visibility_ms, timeout_ms, on_error)
 
     async def stats(self, **options: Unpack[CallOptions]) -> QueueStats:
         request = Request("GET", self._path, "read", given(options, CallOptions))
@@ -310,358 +296,3 @@ class AsyncQueue(Generic[T]):
         request = Request("POST", f"{self._path}:{action}", "unrepeatable", options, body=body)
         request.recognizes_copies = True
         return list((await self._transport.send(request, responses.REDRIVE_MESSAGES)).json["ids"])
-
-
-@checks_arguments
-class AsyncMessage(Generic[T]):
-    """One delivery of a message. Its methods raise `HF_RECEIPT_STALE` once the delivery has ended.
-
-    Attributes:
-        id: The same in every delivery.
-        attempts: The number of deliveries, including this one.
-        schedule: The name of the schedule that has enqueued it, or None.
-        scheduled_at_ms: The time of that occurrence, in milliseconds since 1970.
-        lost: Set before the visibility timeout can end, and when the message is settled.
-    """
-
-    def __init__(
-        self, queue: AsyncQueue[T], members: dict[str, Any], visibility_ms: int, sent_ms: float
-    ) -> None:
-        self.queue = queue
-        self.id: str = members["id"]
-        self._body = members["body"]
-        self.attempts: int = members["attempts"]
-        self.max_attempts: int = members["max_attempts"]
-        self.priority: int = members.get("priority", 0)
-        self.enqueued_at_ms: int = members.get("enqueued_at_ms", 0)
-        self.error: str | None = members.get("error")
-        """Why the last attempt has failed."""
-        self.group: str | None = members.get("group")
-        self.schedule: str | None = members.get("schedule")
-        self.scheduled_at_ms: int | None = members.get("scheduled_at_ms")
-        self.receipt: str = members["receipt"]
-        self.lost = AsyncLossSignal("HF_RECEIPT_STALE", visibility_ms, sent_ms + members["valid_for_ms"])
-        self._is_settled = False
-        self._is_rejected = False
-        self._has_worker = False
-        self._has_timed_out = False
-        self._runs_alone: bool = members.get("runs_alone", False)
-        self._unanswered_ms = sys.maxsize
-
-    @cached_property
-    def body(self) -> T:
-        """Converted on access, so that an unreadable body fails only its own message."""
-        body: T = to_model(self.queue._model, self._body, f"the message {self.id}")
-        return body
-
-    def __repr__(self) -> str:
-        return f"Message(id={self.id!r}, body={self._body!r}, attempts={self.attempts})"
-
-    async def acknowledge(self, **options: Unpack[CallOptions]) -> None:
-        """Removes the message from the queue."""
-        await self._end("acknowledge", {}, given(options, CallOptions))
-
-    async def retry(
-        self,
-        *,
-        delay_ms: int | None = None,
-        dead: bool = False,
-        error: str | None = None,
-        **options: Unpack[CallOptions],
-    ) -> bool:
-        """Returns the message to the queue, and tells whether it has become a dead letter instead."""
-        self._is_rejected = True
-        reason = error and error[:_ERROR_CHARS_MAX].encode(errors="replace").decode()
-        members = present(delay_ms=delay_ms, dead=dead or None, error=reason)
-        response = await self._end("retry", members, given(options, CallOptions))
-        return bool(response.json["is_dead"])
-
-    async def defer(self, delay_ms: int, **options: Unpack[CallOptions]) -> None:
-        """Returns the message to the queue for `delay_ms`. Unlike `retry`, this does not use an attempt."""
-        self._is_rejected = True
-        await self._end("retry", {"delay_ms": delay_ms, "keeps_attempt": True}, given(options, CallOptions))
-
-    async def extend(self, visibility_ms: int, **options: Unpack[CallOptions]) -> None:
-        """Lets the visibility timeout end `visibility_ms` from now.
-
-        Raises `HF_BAD_REQUEST` for the message of a worker, whose next extension would undo this one.
-        A failed or retried extension may still arrive, so `lost` does not rely on a longer one after it.
-        """
-        if self._has_worker:
-            raise bad_request("the worker extends this message by itself: pass visibility_ms to work()")
-        checked_options = given(options, CallOptions)
-        self.lost._shorten(positive("visibility_ms", visibility_ms))
-        earlier_ms = self._unanswered_ms
-        self._unanswered_ms = min(earlier_ms, visibility_ms)
-        response = await self._send("extend", {"visibility_ms": visibility_ms}, checked_options)
-        # An extension without a response can still arrive, and replace this one.
-        ttl_ms = self._unanswered_ms
-        if not response.has_copy:
-            self._unanswered_ms = earlier_ms
-        self.lost._ttl_ms, self.lost._ends_ms = ttl_ms, response.sent_ms + ttl_ms
-
-    async def _renew(self, deadline_ms: int) -> Response:
-        return await self._send("extend", {"visibility_ms": self.lost._ttl_ms}, {"deadline_ms": deadline_ms})
-
-    async def _end(self, action: str, members: dict[str, Any], options: dict[str, Any]) -> Response:
-        async def run() -> Response:
-            response = await self._send(action, members, options)
-            self._settle()
-            return response
-
-        return await self.queue._transport.finish(run)
-
-    async def _send(self, action: str, members: dict[str, Any], options: dict[str, Any]) -> Response:
-        body = members | {"receipt": self.receipt}
-        request = Request("POST", f"{self.queue._path}:{action}", "unrepeatable", options, body=body)
-        request.pool = "renewals" if action == "extend" else "settlements"
-        if action == "retry":
-            request.recognizes_copies = True
-        else:
-            request.kind = "recorded" if action == "acknowledge" else "repeatable"
-        shape = responses.RETRY_MESSAGE if action == "retry" else shapes.EMPTY
-        return await self.queue._transport.send(request, shape)
-
-    def _settle(self) -> None:
-        self._is_settled = True
-        self.lost._set(HoldfastError("HF_RECEIPT_STALE", "the message has been processed"))
-
-
-def _describe(error: BaseException) -> str:
-    """The class and the text of an exception, or only its class if `__str__` fails."""
-    try:
-        return f"{type(error).__name__}: {error}"
-    except Exception:
-        return type(error).__name__
-
-
-def _log(error: Exception, message: AsyncMessage[Any] | None) -> None:
-    subject = "receiving messages" if message is None else f"the message {message.id}"
-    if isinstance(error, HoldfastError) and (is_transient(error) or error.code in _LOST_DELIVERY):
-        logger.warning("%s has failed: %s", subject, error)
-    else:
-        logger.error("%s has failed", subject, exc_info=error)
-
-
-class AsyncWorker(Generic[T]):
-    """Receives messages and runs a handler for each one. Leaving its `with` statement closes it."""
-
-    def __init__(
-        self,
-        queue: AsyncQueue[T],
-        handler: Callable[[AsyncMessage[T]], Returns[object]],
-        concurrency: int,
-        prefetch: int,
-        visibility_ms: int,
-        timeout_ms: int | None,
-        on_error: Callable[[Exception, AsyncMessage[T] | None], object],
-    ) -> None:
-        self._queue = queue
-        self._handler = handler
-        self._concurrency = concurrency
-        self._prefetch = prefetch
-        self._slots = AsyncSlots(concurrency)
-        # The moving average of the handlers; None before the first, and after a message has waited in vain.
-        self._average_ms: float | None = None
-        self._visibility_ms = visibility_ms
-        self._timeout_ms = timeout_ms
-        self._on_error = on_error
-        self._running: set[AsyncMessage[T]] = set()
-        self._stopped, self._changed, self._done = Flag(), Flag(), Flag()
-        self._failure: BaseException | None = None
-        self._owner = current_process()
-        spawn(self._run)
-
-    def stop(self) -> None:
-        """Receives no further messages after the current poll. It does not wait, so a handler can call it."""
-        if not self._is_inherited():
-            self._stopped.set()
-
-    async def wait(self) -> None:
-        """Waits until the worker has stopped and its handlers have ended.
-
-        Raises the error that has ended it, for example after its keyspace was deleted.
-        """
-        if self._is_inherited():
-            raise bad_request("the worker belongs to the process from which this one was forked")
-        await self._done.wait()
-        if self._failure is not None:
-            raise self._failure
-
-    async def close(self) -> None:
-        """Stops the worker and waits for it. A handler must not call this."""
-        self.stop()
-        await self.wait()
-
-    async def __aenter__(self) -> Self:
-        return self
-
-    async def __aexit__(self, *_: object) -> None:
-        if not self._is_inherited():
-            # Like a single cancellation of asyncio, a cancelled scope lets the running handlers finish.
-            with outside_cancel_scopes():
-                await self.close()
-
-    def _is_inherited(self) -> bool:
-        return self._owner != current_process()
-
-    async def _run(self) -> None:
-        try:
-            try:
-                await self._receive()
-            except Exception as error:
-                self._failure = error
-            await self._until_fewer_than(lambda: 1)
-        finally:
-            self._done.set()
-
-    async def _receive(self) -> None:
-        failures = 0
-        while not self._stopped.is_set() and not self._is_inherited():
-            try:
-                messages = await self._queue.receive(
-                    max_messages=min(_MESSAGES_MAX, max(1, self._capacity() - len(self._running))),
-                    wait_ms=_POLL_MS,
-                    visibility_ms=self._visibility_ms,
-                )
-            except HoldfastError as error:
-                if self._queue._transport.closed.is_set():
-                    return
-                self._report(error, None)
-                if not is_transient(error):
-                    raise
-                failures += 1
-                await self._stopped.wait(backoff_ms(failures))
-                continue
-            failures = 0
-            # Such a message may crash this process, and must not take others with it.
-            runs_alone = any(message._runs_alone for message in messages)
-            for message in messages:
-                message._has_worker = True
-                keep_alive(self._queue._transport, message.lost, message._renew)
-            if runs_alone:
-                await self._until_fewer_than(lambda: 1)
-            for message in messages:
-                self._running.add(message)
-                spawn(partial(self._process, message))
-            await self._until_fewer_than((lambda: 1) if runs_alone else self._capacity)
-
-    def _capacity(self) -> int:
-        is_quick = (average_ms := self._average_ms) is not None and average_ms < _QUICK_HANDLER_MS
-        return self._concurrency + (self._prefetch if is_quick else 0)
-
-    async def _acquire_slot(self, message: AsyncMessage[T]) -> bool:
-        ends_ms = now_ms() + _PREFETCHED_MS_MAX
-        must_wait = self._slots.in_use == self._concurrency
-        has_slot = await self._slots.acquire(lambda: 0 if self._stopped.is_set() else ends_ms - now_ms())
-        if has_slot and must_wait and (self._stopped.is_set() or message.lost.is_set()):
-            self._slots.release()
-            return False
-        return has_slot
-
-    async def _until_fewer_than(self, count: Callable[[], int]) -> None:
-        while len(self._running) >= count():
-            await self._changed.wait()
-            self._changed.clear()
-
-    async def _process(self, message: AsyncMessage[T]) -> None:
-        try:
-            if not await self._acquire_slot(message):
-                self._average_ms = None
-                await self._persist(message, partial(message.defer, 0))
-                return
-            began_ms = now_ms()
-            failure = await self._handle_in_time(message)
-            # A child that the handler has forked arrives here too.
-            if self._is_inherited():
-                return
-            elapsed_ms = now_ms() - began_ms
-            self._average_ms = (elapsed_ms + 7 * (self._average_ms or elapsed_ms)) / 8
-            self._slots.release()
-            if message._is_settled:
-                return
-            if failure is not None:
-                await self._persist(message, partial(message.retry, error=_describe(failure)))
-            elif not message._is_rejected:
-                await self._persist(message, message.acknowledge)
-        except HoldfastError as error:
-            self._report(error, message)
-        finally:
-            if not self._is_inherited():
-                message._settle()
-                self._running.discard(message)
-                self._changed.set()
-
-    async def _persist(self, message: AsyncMessage[T], settle: Callable[[], Returns[object]]) -> None:
-        """Repeats a request while the delivery lasts, so that an outage does not make a job run again."""
-        may_be_applied, failures = False, 0
-        while True:
-            try:
-                await checked(settle())
-                return
-            except HoldfastError as error:
-                if may_be_applied and error.code == "HF_RECEIPT_STALE":
-                    return
-                closed = self._queue._transport.closed
-                if not is_transient(error) or message.lost._reason is not None or closed.is_set():
-                    raise
-                may_be_applied = may_be_applied or error.outcome == "unknown"
-                failures += 1
-                await closed.wait(backoff_ms(failures))
-
-    async def _handle_in_time(self, message: AsyncMessage[T]) -> BaseException | None:
-        if self._timeout_ms is None:
-            return await self._handle(message)
-        ended, failures = Flag(), []
-
-        async def run() -> None:
-            failures.append(await self._handle(message))
-            if not self._is_inherited():
-                ended.set()
-
-        cancel = spawn(run)
-        if await ended.wait(self._timeout_ms):
-            return failures[0]
-        error = HoldfastError(
-            "HF_DEADLINE_EXCEEDED", f"the handler has not ended within {self._timeout_ms} ms"
-        )
-        message._has_timed_out = True
-        message.lost._set(error)
-        cancel()
-        self._report(error, message)
-        return error
-
-    async def _handle(self, message: AsyncMessage[T]) -> BaseException | None:
-        """Runs the handler, and reports and returns its exception."""
-        try:
-            await checked(self._handler(message))
-            # The handler may have returned because of the signal, with its work undone.
-            if message.lost._reason is not None and not message._is_settled:
-                raise message.lost._reason
-        except BaseException as error:
-            # GeneratorExit closes a coroutine whose event loop has ended.
-            if self._is_inherited() or isinstance(error, GeneratorExit):
-                raise
-            self._stop_if_exit(error)
-            if message._has_timed_out:
-                return error
-            if isinstance(error, Exception):
-                self._report(error, message)
-            else:
-                wrapper = RuntimeError(f"the handler has raised {_describe(error)}")
-                wrapper.__cause__ = error
-                self._report(wrapper, message)
-            return error
-        return None
-
-    def _stop_if_exit(self, error: BaseException) -> None:
-        if isinstance(error, SystemExit | KeyboardInterrupt):
-            self._failure = self._failure or error
-            self.stop()
-
-    def _report(self, error: Exception, message: AsyncMessage[T] | None) -> None:
-        try:
-            self._on_error(error, message)
-        except BaseException as failure:
-            logger.exception("on_error has failed")
-            self._stop_if_exit(failure)

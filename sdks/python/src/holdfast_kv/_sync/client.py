@@ -31,8 +31,10 @@ from .._results import Changes, MigrationEvent, RateLimitResult, TransactResult,
 from .._thread_runtime import Returns, check_callback
 from .access import Access
 from .admin import Indexes, Keyspaces
+from .atomic import Atomic
 from .batch import Batch
 from .cluster import Cluster
+from .conflict_loop import run_transaction
 from .election import Election
 from .keyspace import Keyspace
 from .lease import Lease, grant
@@ -43,7 +45,7 @@ from .pagination import Rows
 from .query import Query, execute
 from .queue import Queue
 from .schemas import Schemas
-from .transaction import Atomic, Transaction, run_transaction
+from .transaction import Transaction
 from .transport import Transport, parse_gateways
 from .webhooks import Webhooks
 

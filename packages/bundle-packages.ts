@@ -1,4 +1,4 @@
-/** Bundles the published packages, so that an installation needs nothing of this repository. Runs on Node.js 20.19, too. */
+/** Bundles the published packages, so that an installation needs nothing of this repository. */
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
@@ -54,8 +54,7 @@ const BUNDLES: Readonly<Record<string, Bundle>> = {
   },
   holdfast: {
     entry: {
-      holdfast: 'tools/node/installed-command.mjs',
-      command: 'libs/server/launcher/src/bin/holdfast.ts',
+      holdfast: 'libs/server/launcher/src/bin/holdfast.ts',
       start: 'libs/server/launcher/src/bin/start.ts',
       run: 'libs/server/launcher/src/bin/run.ts',
       'data-node': 'apps/data-node/src/main.ts',
@@ -89,11 +88,6 @@ interface Package extends Bundle {
 
 /** Modules that only define things, so that unused ones can be left out. */
 const DEFINITIONS = /\/libs\/([^/]+\/){1,2}src\/|\/node_modules\/zod\//;
-const NODE_20 = join(ROOT, 'packages', 'node-20.ts');
-const FOR_NODE_20: Record<string, [string, string]> = {
-  'Promise.withResolvers': [NODE_20, 'withResolvers'],
-  'Map.groupBy': [NODE_20, 'groupBy'],
-};
 /** What the page `/docs` loads, and the licences of the code in it. */
 const SWAGGER_FILES =
   /^(swagger-ui(\.css|-bundle\.js|-standalone-preset\.js)(\.LICENSE\.txt)?|favicon-.*|LICENSE|NOTICE)$/;
@@ -127,7 +121,10 @@ async function bundleLibrary(library: Package, declarations: ReadonlyMap<string,
   const dir = join(library.directory, 'dist');
   // The test cluster exports no traces, so nothing of these stays in its bundle, and they need not be installed.
   const options = inputOptions({ ...library, installed: [...library.installed, '@opentelemetry'] });
-  const code = await rolldown({ ...options, transform: { target: 'node20', inject: FOR_NODE_20 } });
+  const code = await rolldown({
+    ...options,
+    transform: { target: library.isPortable ? 'es2025' : 'node26' },
+  });
   await code.write({ dir });
   const emit = (_source: string, path: string): { code: string } | { error: string } => {
     const code = declarations.get(path);
@@ -148,7 +145,7 @@ async function bundleServers(servers: Package): Promise<void> {
   const dist = join(servers.directory, 'dist');
   const build = await rolldown({
     ...inputOptions(servers),
-    transform: { target: 'node22' },
+    transform: { target: 'node26' },
     checks: { pluginTimings: false, eval: false },
     // Frameworks import optional packages, and find out at run time that these are missing.
     onLog: (level, log, report) => log.code !== 'UNRESOLVED_IMPORT' && report(level, log),

@@ -23,8 +23,7 @@ if (env.npm_config_global === 'true' || env.npm_config_location === 'global') {
     `npm install --global "./$(npm pack --silent '${url ?? `git+file://${root}`}')"`,
   );
 } else if (url !== undefined) {
-  const { TYPESCRIPT_FLAGS } = await import('../tools/node/project-node.mjs');
-  execFileSync(process.execPath, [...TYPESCRIPT_FLAGS, prepack, ...directories], { stdio: 'inherit' });
+  execFileSync(process.execPath, [prepack, ...directories], { stdio: 'inherit' });
 } else if (
   (env.npm_config_local_prefix ?? root) !== root &&
   !directories.every((directory) => existsSync(join(directory, 'dist')))

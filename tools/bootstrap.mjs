@@ -1,17 +1,16 @@
 /**
- * The entry of `npm start`, `npm test` and `npm run check`: brings the tree to what the lockfile says, then goes on
- * under the project's own Node. Plain JavaScript without dependencies, since it runs before anything is installed,
- * under any Node from 20.19.
+ * The entry of `npm start`, `npm test` and `npm run check`: brings the tree to what the lockfile says, then runs the
+ * command. Plain JavaScript without dependencies, since it runs before anything is installed, and must tell a
+ * Node.js that is too old from one that works.
  */
 import { spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-import { bringNode, continueAs, isOlder, NODE_OLDEST, npm, TYPESCRIPT_FLAGS } from './node/project-node.mjs';
 
-/** Older ones lack `node:ffi`, with which data nodes read files faster. `npm start` installs the project's own then. */
-const NODE_FAST = [26, 0, 0];
+/** The oldest Node.js that runs Holdfast. In 26.10, a request in tiny chunks holds a server for seconds. */
+const NODE_OLDEST = '26.15';
 /** The workspaces that the bundles of the servers are made from. */
 const SERVERS = [
   'apps/admin',
@@ -51,7 +50,7 @@ const commands = {
   },
   test: (args) => run('tools/stages/main.ts', args),
   build,
-  package: (args) => run('packages/main.ts', args, node === process.execPath ? TYPESCRIPT_FLAGS : []),
+  package: (args) => run('packages/main.ts', args),
   run: (args) => run('tools/run.ts', args),
   /** For scripts that need more than `npm start` installs. */
   install: () => undefined,
@@ -61,18 +60,15 @@ const [name, ...rest] = process.argv.slice(2);
 if (!Object.hasOwn(commands, name ?? '')) {
   fail(`usage: node tools/bootstrap.mjs ${Object.keys(commands).join('|')} [arguments]`);
 }
-const packedPart = name === 'package' ? findPackedPart(rest) : undefined;
-// After the first start, npm runs this file with the project's own Node.js, which a new installation must not remove.
-const keptNode = process.execPath.startsWith(modules) ? ['tools/node'] : [];
-// Some platforms have no package with Node.js. So the record counts, and not what the workspace has brought.
-if (name === 'start')
-  installPart([...START, ...(isOlder(process.version, NODE_FAST) ? ['tools/node'] : keptNode)]);
-else if (packedPart !== undefined) installPart([...packedPart, ...keptNode]);
-else install();
-const node = packedPart === undefined ? projectNode() : process.execPath;
+if (process.versions.node.localeCompare(NODE_OLDEST, 'en', { numeric: true }) < 0) {
+  fail(`Holdfast needs Node.js ${NODE_OLDEST} or newer; this is ${process.version}.`);
+}
+const part = name === 'start' ? START : name === 'package' ? findPackedPart(rest) : undefined;
+if (part === undefined) install();
+else installPart(part);
 commands[name](rest);
 
-/** The workspaces for these arguments of `npm run package`, which any Node.js packs; undefined if it needs everything. */
+/** The workspaces for these arguments of `npm run package`; undefined if it needs everything. */
 function findPackedPart(args) {
   if (args.join() === 'client') return CLIENT;
   return args[0] === '--install' || args.join() === 'server' ? PROJECT : undefined;
@@ -83,7 +79,7 @@ function install() {
   // `npm ci` begins by removing everything, which a running cluster and the user's shell may be using.
   if (existsSync(partRecord) && !installed()) {
     console.log('adding the remaining dependencies of the lockfile');
-    npm(['install', '--no-save', '--no-audit', '--no-fund', '--loglevel=error'], IN_ROOT);
+    npm(['install', '--no-save', '--no-audit', '--no-fund', '--loglevel=error']);
   }
   if (!installed()) installWith(['ci']);
   // It stays when `npm install` has added the rest.
@@ -116,12 +112,16 @@ function installPart(workspaces) {
 
 function installWith(args) {
   console.log('installing dependencies from the lockfile');
-  const { status, error } = npm([...args, '--no-audit', '--no-fund', '--loglevel=error'], IN_ROOT);
+  const { status, error } = npm([...args, '--no-audit', '--no-fund', '--loglevel=error']);
   if (status !== 0) fail(`npm ${args[0]} failed${error ? `: ${error.message}` : ''}`);
-  // The headers of Node.js are a third of it, and for compilers of add-ons.
-  for (const name of readdirSync(modules))
-    if (/^node-(bin-)?(darwin|linux)-/.test(name))
-      rmSync(join(modules, name, 'include'), { recursive: true, force: true });
+}
+
+function npm(args) {
+  // npm's own entry when npm started us: it is certain to exist and to be the version the user chose.
+  const entry = process.env.npm_execpath;
+  return entry?.endsWith('npm-cli.js')
+    ? spawnSync(process.execPath, [entry, ...args], IN_ROOT)
+    : spawnSync('npm', args, IN_ROOT);
 }
 
 /** True when npm's record of the installed tree holds the packages of the lockfile: no more, no fewer, no other. */
@@ -147,33 +147,6 @@ function samePackage(a, b) {
   return a.version === b.version && a.integrity === b.integrity && a.link === b.link;
 }
 
-/** The Node that the lockfile names, else the one that runs this script, else one that is installed for the purpose. */
-function projectNode() {
-  const problems = [];
-  for (const find of [
-    () => join(bin, 'node'),
-    () => process.execPath,
-    () => bringNode(join(root, '.holdfast')),
-  ]) {
-    const candidate = find();
-    if (candidate === undefined) continue;
-    const problem = findProblem(candidate);
-    if (problem === undefined) return candidate;
-    problems.push(`  ${candidate}: ${problem}`);
-  }
-  return fail(
-    `no Node.js runs Holdfast on this machine (${process.platform} ${process.arch}):\n${problems.join('\n')}\n` +
-      `install Node.js ${NODE_OLDEST.join('.')} or later; images without glibc, such as Alpine, need one of their own`,
-  );
-}
-
-/** Why this Node cannot be used; undefined when it runs and is new enough. */
-function findProblem(candidate) {
-  const { status, stdout, stderr, error } = spawnSync(candidate, ['--version'], { encoding: 'utf8' });
-  if (status !== 0) return error?.message ?? stderr.trim();
-  return isOlder(stdout.trim(), NODE_OLDEST) ? `is ${stdout.trim()}` : undefined;
-}
-
 function build() {
   const tsc = join(root, 'node_modules', '@typescript', 'native', 'bin', 'tsc');
   step([tsc, '-b', 'tsconfig.build.json'], 'the build failed');
@@ -186,18 +159,21 @@ function bundle() {
 }
 
 function step(args, failure) {
-  const { status } = spawnSync(node, args, IN_ROOT);
+  const { status } = spawnSync(process.execPath, args, IN_ROOT);
   if (status !== 0) fail(failure);
 }
 
-/** Runs a script under the project's Node and ends as it ends. */
-function run(script, args, flags = []) {
-  const path = [dirname(node), bin, process.env.PATH ?? ''].join(delimiter);
+/** Runs a script in place of this process, or on Windows as its child, and ends as it ends. */
+function run(script, args) {
+  const { execPath } = process;
+  const command = ['--disable-warning=ExperimentalWarning', script, ...args];
+  const env = { ...process.env, PATH: [dirname(execPath), bin, process.env.PATH ?? ''].join(delimiter) };
   process.chdir(root);
-  continueAs(node, ['--disable-warning=ExperimentalWarning', ...flags, script, ...args], {
-    ...process.env,
-    PATH: path,
-  });
+  // A parent would only wait and hold memory.
+  if (process.platform !== 'win32') process.execve(execPath, [execPath, ...command], env);
+  // The console sends Ctrl+C to the child too, which decides when to end.
+  process.on('SIGINT', () => undefined);
+  process.exit(spawnSync(execPath, command, { stdio: 'inherit', env }).status ?? 1);
 }
 
 function fail(message) {

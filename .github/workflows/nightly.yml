@@ -44,7 +44,7 @@ jobs:
           cache: npm
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
         with:
-          python-version: '3.12'
+          python-version-file: .python-version
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
       # Some tests mount file systems and create namespaces, and CI skips no test.
       - run: sudo --preserve-env env "PATH=$PATH" npm test -- programs "$PART" --seed $((1000000 + GITHUB_RUN_NUMBER * 1001))
@@ -66,7 +66,7 @@ jobs:
           cache: npm
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
         with:
-          python-version: '3.12'
+          python-version-file: .python-version
       - uses: mamba-org/setup-micromamba@d7c9bd84e824b79d2af72a2d4196c7f4300d3476 # v3.0.0
       - run: sudo --preserve-env env "PATH=$PATH" npm test -- expensive full-scale full-scale-unit long-unit unit
         env:

@@ -79,7 +79,7 @@ jobs:
           node-version-file: .nvmrc
       - uses: actions/setup-python@5fda3b95a4ea91299a34e894583c3862153e4b97 # v7.0.0
         with:
-          python-version: '3.11'
+          python-version-file: .python-version
       - run: npm ci --ignore-scripts
       - run: npm run release -- packages
       - run: node tools/release/publish.ts .holdfast/release

@@ -26,9 +26,9 @@ const RUN_MS_MAX = 600_000;
 /** The reason to skip a test that needs the Python client and these further modules, or undefined if all are installed. */
 export function pythonSkipReason(...modules: readonly string[]): string | undefined {
   const needed = ['httpx', ...modules];
-  const check = `import sys, importlib.util as u; sys.exit(sys.version_info < (3, 11) or not all(map(u.find_spec, sys.argv[1:])))`;
+  const check = `import sys, importlib.util as u; sys.exit(sys.version_info < (3, 15) or not all(map(u.find_spec, sys.argv[1:])))`;
   if (spawnSync(PYTHON, ['-c', check, ...needed]).status === 0) return undefined;
-  return `needs Python 3.11 with ${needed.join(', ')}: see sdks/python/README.md`;
+  return `needs Python 3.15 with ${needed.join(', ')}: see sdks/python/README.md`;
 }
 
 /**

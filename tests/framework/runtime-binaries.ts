@@ -8,11 +8,6 @@ import { promisify } from 'node:util';
 const CACHE = join(import.meta.dirname, '..', '..', '.holdfast');
 const INSTALL_MS_MAX = 120_000;
 
-/** The path of another Node.js. @param version exact, such as `20.19.0` */
-export function nodeBinary(version: string): Promise<string> {
-  return installBinary('node', `node-${platform}-${arch}`, version);
-}
-
 export function bunBinary(version: string): Promise<string> {
   return installBinary('bun', `@oven/bun-${platform}-${arch === 'arm64' ? 'aarch64' : arch}`, version);
 }

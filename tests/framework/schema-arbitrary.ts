@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 /** JSON Schema, as far as the API document uses it. */
 export interface Schema {

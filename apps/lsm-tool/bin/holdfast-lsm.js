@@ -1,4 +1,2 @@
 #!/usr/bin/env node
-import { importProgram } from '../../../tools/node/project-node.mjs';
-
-await importProgram(new URL('../dist/main.js', import.meta.url));
+await import('../dist/main.js');

@@ -1046,7 +1046,8 @@ async def test_a_wait_for_an_index_does_not_take_a_successor_for_it() -> None:
 async def test_a_large_change_says_how_far_it_has_come(db: AsyncClient, keys: Keys) -> None:
     await keys.set_many({f"{i:03}": {"n": "text" if i == 505 else 0} for i in range(510)})
     with pytest.raises(StatementError, match="500 rows changed up to the key '499'") as caught:
-        await db.execute(f"UPDATE {keys.name} SET n = n + 1 WHERE TRUE")
+        await db.execute(f"UPDATE {keys.name} SET n = n + 1 WHERE TRUE", atomic=False)
+    assert caught.value.cursor is not None
     changes = caught.value.changes
     assert (caught.value.outcome, changes.through, changes.failures[0].key) == ("unknown", "499", "505")
     assert await db.query(f"SELECT COUNT(*) AS n FROM {keys.name} WHERE n = 1").first() == {"n": 500}
@@ -1059,7 +1060,7 @@ async def test_a_large_change_continues_after_a_deadline_without_responses(keys:
     proxy.loses = lambda _: time.monotonic() - first_response() <= 3
     try:
         async with connect(proxy.url, deadline_ms=3000) as db:
-            changes = await db.execute(f"UPDATE {keys.name} SET n = n + 1 WHERE TRUE")
+            changes = await db.execute(f"UPDATE {keys.name} SET n = n + 1 WHERE TRUE", atomic=False)
     finally:
         proxy.close()
     assert (changes.changed, changes.atomic, proxy.lost > 0) == (1010, False, True)

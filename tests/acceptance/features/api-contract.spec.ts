@@ -1,5 +1,5 @@
 import { Ajv2020 } from 'ajv/dist/2020.js';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import request from 'supertest';
 import { type Dispatcher, Pool } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
@@ -125,7 +125,7 @@ function percent(text: string): string {
 describe.each(described)('$method $path', (operation) => {
   it('responds to every request as documented', async () => {
     await fc.assert(
-      fc.asyncProperty(requestOf(operation), async ({ target, headers, body }) => {
+      fc.property(requestOf(operation), async ({ target, headers, body }) => {
         const method = operation.method.toUpperCase() as Dispatcher.HttpMethod;
         const answer = await pool.request({ method, path: target, headers, body });
         const { statusCode: status } = answer;

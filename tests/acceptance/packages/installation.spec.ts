@@ -1,4 +1,4 @@
-/** The installations of the README, from a new repository and on the oldest Node.js that it names. */
+/** The installations of the README, from a new repository. */
 import { execFile, execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import {
@@ -17,7 +17,6 @@ import { promisify } from 'node:util';
 import { freePorts, until } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { ROOT } from '../../framework/launched-cluster.ts';
-import { nodeBinary } from '../../framework/runtime-binaries.ts';
 
 const STEP_MS_MAX = 600_000;
 const PORTS = ['GATEWAY', 'ADMIN', ...[1, 2, 3].flatMap((id) => [`NODE_${id}`, `NODE_${id}_HTTP`])];
@@ -29,7 +28,6 @@ const TEST = `
 `;
 
 const readme = readFileSync(join(ROOT, 'README.md'), 'utf8');
-const [, version] = /You need Node\.js (\d+\.\d+)/.exec(readme) ?? [];
 const [, example, output] = /^```js\n([^]*?)^```\n\n```text\n([^]*?)^```/m.exec(readme) ?? [];
 const [, exampleCommand] = /^(HOLDFAST_TOKEN=.* node example\.mjs)/m.exec(readme) ?? [];
 const directory = mkdtempSync(join(tmpdir(), 'holdfast-installation-'));
@@ -44,8 +42,7 @@ beforeAll(async () => {
   env = {
     // The variables of the npm that runs the tests describe this repository.
     ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('npm_'))),
-    PATH: [dirname(await nodeBinary(`${version}.0`)), ...others].join(delimiter),
-    XDG_CACHE_HOME: join(directory, 'cache'),
+    PATH: [dirname(process.execPath), ...others].join(delimiter),
     npm_config_prefer_offline: 'true',
     npm_config_prefix: join(directory, 'global'),
   };
@@ -101,7 +98,6 @@ async function followReadme(project: string): Promise<void> {
   expect(await run(project, get)).toBe('{"email":"ada@example.com"}');
   const [, script] = /<script [^>]*src="([^"]+)"/.exec(await (await fetch(admin)).text()) ?? [];
   expect((await fetch(new URL(script, admin))).headers.get('content-type')).toContain('javascript');
-  expect(await run(project, 'npx -c "node --version"'), "the project's own Node.js").toBe(`v${version}.0\n`);
 }
 
 describe('npm install git+<URL>', { timeout: STEP_MS_MAX }, () => {
@@ -150,7 +146,7 @@ describe('a clone', { timeout: STEP_MS_MAX }, () => {
   it('installs the packages in a new project, without the tools for development', async () => {
     const project = join(directory, 'from-clone');
     await run(clone, 'npm run package -- --install ../from-clone');
-    for (const name of ['vitest', '.bin/node', '@aws-sdk/client-s3'])
+    for (const name of ['vitest', '@aws-sdk/client-s3'])
       expect(existsSync(join(clone, 'node_modules', name)), name).toBe(false);
     await followReadme(project);
     writeFileSync(join(project, 'test.js'), TEST);

@@ -78,7 +78,11 @@ beforeAll(async () => {
 afterAll(() => rmSync(root, { recursive: true }));
 
 it('npm start is not ready on its directories, names the cause, and keeps running', async () => {
-  const script = new Script([START], { HOLDFAST_DATA_DIR: data, HOLDFAST_FINALIZE: 'manual', ...(await freePortSettings()) });
+  const script = new Script([START], {
+    HOLDFAST_DATA_DIR: data,
+    HOLDFAST_FINALIZE: 'manual',
+    ...(await freePortSettings()),
+  });
   onTestFinished(async () => {
     script.process.kill();
     await script.ended;

@@ -6,7 +6,7 @@ import { migrate, type MigrateOptions, readMigrations } from '@holdfast/migrate'
 import { listMigrations, readMigrationFiles, resolveMigrations } from '@holdfast/migrate/node';
 import { SimDisk } from '@holdfast/sim';
 import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
 const WAIT_MS_MAX = 3_600_000;
@@ -330,7 +330,7 @@ it(
       restores: fc.array(restore, { maxLength: 2 }),
     });
     let repeated = 0;
-    const property = fc.asyncProperty(fc.array(step, { minLength: 2, maxLength: 6 }), (steps) =>
+    const property = fc.property(fc.array(step, { minLength: 2, maxLength: 6 }), (steps) =>
       World.test(async (world, first) => {
         const backups = [first];
         const expected = { a: '', b: '' };

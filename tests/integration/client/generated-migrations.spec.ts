@@ -8,7 +8,7 @@ import {
   type Declaration,
   migrate,
 } from '@holdfast/migrate/node';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { z } from 'zod';
 import { InProcessCluster } from '../../framework/in-process-cluster.ts';
@@ -462,10 +462,9 @@ it('refuses a model whose fields are unknown', async () => {
   await expect(createApplication().generate({ model: Hidden })).rejects.toThrow('allows any value');
 });
 
-// Zod 4.6.7 throws a SyntaxError for this default, as when it comes from a variable that is not set.
 it('names the keyspace of a model that has no JSON Schema', async () => {
   const app = createApplication();
-  const Unset = z.object({ a: z.any().default(undefined) });
+  const Unset = z.object({ a: z.string().default(() => JSON.parse('')) });
   await expect(app.generate({ model: Unset })).rejects.toThrow(`${app.name}: its model has no JSON Schema`);
 });
 
@@ -486,7 +485,7 @@ it('keeps a new field if the old version updates a row, or writes it back', asyn
 
 it(
   'refuses no harmless write of a running version, and leaves rows that fit the model',
-  () => fc.assert(fc.asyncProperty(fc.noShrink(fc.nat()), evolve), { numRuns: scaled(12) }),
+  () => fc.assert(fc.property(fc.noShrink(fc.nat()), evolve), { numRuns: scaled(12) }),
   TIMEOUT_MS,
 );
 

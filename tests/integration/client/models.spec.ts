@@ -1,6 +1,6 @@
 import { type Client, HoldfastError, model } from '@holdfast/client';
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
 import { WAYS } from '../../framework/gateway-cluster.ts';
@@ -108,7 +108,7 @@ it('reads a write through a generated model back as it was written, or refuses i
     fc.tuple(fc.constant(kind), kind.values, kind.values, fc.subarray(['f/0', 'f/1', 'f/2', 'f/3'])),
   );
   let count = 0;
-  const property = fc.asyncProperty(cases, async ([{ schema, isStorable }, first, second, names]) => {
+  const property = fc.property(cases, async ([{ schema, isStorable }, first, second, names]) => {
     const [rows, key] = [db.keyspace('default', model<unknown>(schema)), `generated/${count++}`];
     const isApplied = (write: Promise<unknown>): Promise<boolean> =>
       write.then(

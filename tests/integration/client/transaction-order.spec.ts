@@ -1,7 +1,7 @@
 import type { Client, Keyspace, Transaction } from '@holdfast/client';
 import { scaled } from '@holdfast/io/test-scale';
 import { startTestCluster, type TestCluster } from '@holdfast/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 
 type Value = number | { readonly n: number };
@@ -87,7 +87,7 @@ const sequences = fc.array(
 );
 
 it('the calls of a transaction take effect in their order, whenever they are awaited', async () => {
-  const property = fc.asyncProperty(sequences, async (calls) => {
+  const property = fc.property(sequences, async (calls) => {
     await rows.setMany(KEYS.map((key) => [key, toValue(key, 1)] as const));
     const state: State = new Map(KEYS.map((key) => [key, 1]));
     const expected: unknown[] = [];

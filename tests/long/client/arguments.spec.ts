@@ -13,7 +13,7 @@ import { open as openOverHttp } from '@holdfast/client/http';
 import { connect, open } from '@holdfast/client/node';
 import { SyncClient } from '@holdfast/client/sync';
 import { startTestCluster, type TestCluster } from '@holdfast/testing';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 
 /** A parameter of a method: a valid argument, and which values are certainly invalid. */
@@ -752,7 +752,7 @@ describe.each(['holdfast://', 'http://'])('over %s', (way) => {
             expect(error, method).toBeInstanceOf(HoldfastError);
             expect(CODES, method).toContain((error as HoldfastError).code);
           };
-          await fc.assert(fc.asyncProperty(invalidCalls(parameters), isRejected), {
+          await fc.assert(fc.property(invalidCalls(parameters), isRejected), {
             seed: 1,
             numRuns: 20 + 40 * parameters.length,
           });

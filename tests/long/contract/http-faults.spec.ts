@@ -1,5 +1,5 @@
 import { connect } from 'node:net';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Pool } from 'undici';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { WITHOUT_AUTH } from '../../framework/gateway-cluster.ts';
@@ -127,7 +127,7 @@ describe('JSON', () => {
 
 it('naughty strings make a round trip as key and as value, or are refused', async () => {
   await fc.assert(
-    fc.asyncProperty(naughtyText, naughtyText, async (name, value) => {
+    fc.property(naughtyText, naughtyText, async (name, value) => {
       fc.pre(name.isWellFormed() && value.isWellFormed());
       const path = `${KEYS}/${encodeURIComponent(name)}`;
       const put = await pool.request({ method: 'PUT', path, body: value });

@@ -9,6 +9,7 @@ import { bytes, type Client } from '@holdfast/client';
 import { startTestCluster, type TestCluster } from '@holdfast/testing';
 import { createCache } from 'cache-manager';
 import { Cacheable } from 'cacheable';
+import { Cacheable as Cacheable2 } from 'cacheable2';
 import got from 'got';
 import { Keyv as Keyv6 } from 'keyv';
 import { Keyv as Keyv5 } from 'keyv5';
@@ -72,11 +73,15 @@ describe.each(VERSIONS)('Keyv %i', (version, create) => {
     expect(await minutesLeft()).toEqual([1]);
   });
 
-  it('is the second level of cacheable', async () => {
-    await new Cacheable({ secondary: create() as never }).set('a', { n: 1 }, '2m');
-    expect(await new Cacheable({ secondary: create() as never }).get('a')).toEqual({ n: 1 });
-    expect(await minutesLeft()).toEqual([2]);
-  });
+  // cacheable 3 refuses Keyv 5.
+  it.each(version === 5 ? [Cacheable2] : [Cacheable2, Cacheable])(
+    'is the second level of cacheable (%#)',
+    async (Cacheable) => {
+      await new Cacheable({ secondary: create() as never }).set('a', { n: 1 }, '2m');
+      expect(await new Cacheable({ secondary: create() as never }).get('a')).toEqual({ n: 1 });
+      expect(await minutesLeft()).toEqual([2]);
+    },
+  );
 
   it('is the cache of Apollo', async () => {
     const cache = new KeyvAdapter(create() as never);
@@ -162,21 +167,25 @@ it('an adapter takes the default time to live of its keyspace only where that ca
     await storage.setItem(`item ${ttl}`, 1, { ttl });
   }
   const rows = await Array.fromAsync(client.keyspace('expiring', bytes).scan());
-  expect(rows).toHaveLength(9);
+  // For Keyv 6, a time to live of 0 means that the entry has expired.
+  expect(rows).toHaveLength(8);
   expect(rows.filter(({ expiresAtMs }) => expiresAtMs !== undefined).map(({ key }) => key)).toEqual([
     'unstorage/item undefined',
   ]);
 });
 
-it('keeps the namespaces of createKeyv apart under cacheable', async () => {
-  const cache = (namespace: string): Cacheable =>
-    new Cacheable({ secondary: createKeyv(undefined, { client, namespace }) as never });
-  await cache('users').set('1', 'Ada');
-  await cache('orders').set('1', 'order 1');
-  expect(await cache('orders').get('1')).toBe('order 1');
-  await cache('orders').clear();
-  expect([await cache('users').get('1'), await cache('orders').get('1')]).toEqual(['Ada', undefined]);
-});
+it.each([Cacheable2, Cacheable])(
+  'keeps the namespaces of createKeyv apart under cacheable (%#)',
+  async (Cacheable) => {
+    const cache = (namespace: string) =>
+      new Cacheable({ secondary: createKeyv(undefined, { client, namespace }) as never });
+    await cache('users').set('1', 'Ada');
+    await cache('orders').set('1', 'order 1');
+    expect(await cache('orders').get('1')).toBe('order 1');
+    await cache('orders').clear();
+    expect([await cache('users').get('1'), await cache('orders').get('1')]).toEqual(['Ada', undefined]);
+  },
+);
 
 it.each(['300', -5, Number.NaN])('rejects %s as the default time to live', (ttl) => {
   expect(() => createKeyv(undefined, { client, ttl: ttl as number })).toThrow(TypeError);

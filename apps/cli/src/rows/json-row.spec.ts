@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import type { Format } from '@holdfast/import';
 import { scaled } from '@holdfast/io/test-scale';
 import { parseVerbatimJson } from '@holdfast/json';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { toEntry, type JsonRow, jsonRow } from './json-row.ts';
 import { formatHead, formatLine, readEntries } from './row-format.ts';
@@ -47,8 +47,8 @@ async function through(format: Format, text: string, encoding: BufferEncoding = 
 }
 
 describe('a row', () => {
-  it('comes back from JSON as it was', () => {
-    fc.assert(
+  it('comes back from JSON as it was', async () => {
+    await fc.assert(
       fc.property(row, fc.boolean(), (one, exact) => {
         const back = toEntry(parseVerbatimJson(JSON.stringify(jsonRow(one, exact))) as JsonRow);
         expect(back.key.equals(one.key)).toBe(true);
@@ -61,7 +61,7 @@ describe('a row', () => {
 
   it.each(['ndjson', 'csv'] as const)('comes back from %s as it was', async (format) => {
     await fc.assert(
-      fc.asyncProperty(fc.array(row, { maxLength: 5 }), fc.boolean(), async (rows, exact) => {
+      fc.property(fc.array(row, { maxLength: 5 }), fc.boolean(), async (rows, exact) => {
         const text = formatHead(format) + rows.map((one) => formatLine(format, one, exact)).join('');
         const back = await through(format, text);
         expect(back).toHaveLength(rows.length);

@@ -10,6 +10,5 @@ const FREED_BYTES_MIN = 4 * 1024;
  */
 export function freeMemory({ buffer, byteLength }: Uint8Array): void {
   if (byteLength < FREED_BYTES_MIN || byteLength !== buffer.byteLength) return;
-  // Node.js 20 has no `transfer`.
-  if (buffer instanceof ArrayBuffer && 'transfer' in buffer) buffer.transfer(0);
+  if (buffer instanceof ArrayBuffer) buffer.transfer(0);
 }

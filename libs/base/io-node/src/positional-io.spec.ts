@@ -2,7 +2,7 @@ import { closeSync, openSync, readFileSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest';
 
 /** The most bytes that the next system calls transfer; later calls have no limit. */
@@ -62,25 +62,22 @@ describe('positional input and output', () => {
     const chunk = fc.uint8Array({ maxLength: 40 });
     const short = fc.integer({ min: 1, max: 30 });
     await fc.assert(
-      fc.asyncProperty(
-        fc.array(chunk, { maxLength: 8 }),
-        fc.array(short, { maxLength: 12 }),
-        (chunks, shorts) =>
-          withFile(async (fd, path) => {
-            const expected = Buffer.concat([Buffer.from('head'), ...chunks]);
-            await io.writeFully(fd, [Buffer.from('head')], 0);
-            limits.push(...shorts);
-            await io.writeFully(fd, chunks, 4);
-            limits.length = 0;
-            expect(Buffer.compare(readFileSync(path), expected)).toBe(0);
-            const target = new Uint8Array(expected.length + 5);
-            limits.push(...shorts);
-            expect(await io.readFully(fd, target, 0)).toBe(expected.length);
-            expect(Buffer.compare(target.subarray(0, expected.length), expected)).toBe(0);
-            limits.push(...shorts);
-            expect(io.readFullySync(fd, target.fill(0), 0)).toBe(expected.length);
-            expect(Buffer.compare(target.subarray(0, expected.length), expected)).toBe(0);
-          }),
+      fc.property(fc.array(chunk, { maxLength: 8 }), fc.array(short, { maxLength: 12 }), (chunks, shorts) =>
+        withFile(async (fd, path) => {
+          const expected = Buffer.concat([Buffer.from('head'), ...chunks]);
+          await io.writeFully(fd, [Buffer.from('head')], 0);
+          limits.push(...shorts);
+          await io.writeFully(fd, chunks, 4);
+          limits.length = 0;
+          expect(Buffer.compare(readFileSync(path), expected)).toBe(0);
+          const target = new Uint8Array(expected.length + 5);
+          limits.push(...shorts);
+          expect(await io.readFully(fd, target, 0)).toBe(expected.length);
+          expect(Buffer.compare(target.subarray(0, expected.length), expected)).toBe(0);
+          limits.push(...shorts);
+          expect(io.readFullySync(fd, target.fill(0), 0)).toBe(expected.length);
+          expect(Buffer.compare(target.subarray(0, expected.length), expected)).toBe(0);
+        }),
       ),
       { numRuns: 60 },
     );

@@ -1,5 +1,5 @@
 import { BLOOM_LINE_BYTES, crc32, equalBytes, type Kernels, pureKernels, utf8 } from '@holdfast/io';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 /** Every `Kernels` returns what the pure ones return, and those are right. */
@@ -12,8 +12,8 @@ export function kernelsConformance(name: string, kernels: Kernels): void {
       expect(kernels.crc32(digits, 4, 4, 77)).toBe(77);
     });
 
-    it('agrees with the pure twin on any part of any bytes', () => {
-      fc.assert(
+    it('agrees with the pure twin on any part of any bytes', async () => {
+      await fc.assert(
         fc.property(
           fc.uint8Array({ maxLength: 2000 }),
           fc.nat(),
@@ -30,8 +30,8 @@ export function kernelsConformance(name: string, kernels: Kernels): void {
       }
     });
 
-    it('continues from the sum of what came before', () => {
-      fc.assert(
+    it('continues from the sum of what came before', async () => {
+      await fc.assert(
         fc.property(fc.uint8Array({ maxLength: 1500 }), fc.nat(), (bytes, at) => {
           const middle = at % (bytes.length + 1);
           const head = kernels.crc32(bytes, 0, middle, 0);
@@ -57,9 +57,9 @@ export function kernelsConformance(name: string, kernels: Kernels): void {
       }
     });
 
-    it('finds bytes in a part of others, and never half outside of it', () => {
+    it('finds bytes in a part of others, and never half outside of it', async () => {
       const few = fc.uint8Array({ min: 1, max: 2, maxLength: 60 });
-      fc.assert(
+      await fc.assert(
         fc.property(
           few,
           fc.uint8Array({ min: 1, max: 2, minLength: 1, maxLength: 4 }),
@@ -76,8 +76,8 @@ export function kernelsConformance(name: string, kernels: Kernels): void {
       }
     });
 
-    it('fills a bloom filter with the bits of the pure twin, piece by piece too', () => {
-      fc.assert(
+    it('fills a bloom filter with the bits of the pure twin, piece by piece too', async () => {
+      await fc.assert(
         fc.property(
           fc.integer({ min: 1, max: 3_000 }),
           fc.nat({ max: 12 }),

@@ -1,5 +1,5 @@
 import { Prng } from './random.ts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { backoffCeilingMs, equalJitterMs, fullJitterMs } from './backoff.ts';
 
@@ -12,8 +12,8 @@ describe('backoff', () => {
     ]);
   });
 
-  it('stays inside its bounds, whatever the seed', () => {
-    fc.assert(
+  it('stays inside its bounds, whatever the seed', async () => {
+    await fc.assert(
       fc.property(fc.maxSafeNat(), fc.nat(60), (seed, attempt) => {
         const random = new Prng(seed);
         const ceiling = backoffCeilingMs(range, attempt);

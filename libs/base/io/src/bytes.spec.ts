@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   compareBytes,
@@ -34,8 +34,8 @@ describe('compareBytes', () => {
     }
   });
 
-  it('agrees with Buffer.compare', () => {
-    fc.assert(
+  it('agrees with Buffer.compare', async () => {
+    await fc.assert(
       fc.property(key, key, (a, b) => {
         expect(Math.sign(compareBytes(a, b))).toBe(Buffer.compare(a, b));
         expect(equalBytes(a, b)).toBe(Buffer.compare(a, b) === 0);
@@ -56,8 +56,8 @@ describe('copyBytes', () => {
 });
 
 describe('concatBytes', () => {
-  it('joins parts in order', () => {
-    fc.assert(
+  it('joins parts in order', async () => {
+    await fc.assert(
       fc.property(fc.array(key), (parts) => {
         expect(Buffer.compare(concatBytes(parts), Buffer.concat(parts))).toBe(0);
       }),
@@ -67,8 +67,8 @@ describe('concatBytes', () => {
 });
 
 describe('prefixEnd', () => {
-  it('is above every key with the prefix and below every later one', () => {
-    fc.assert(
+  it('is above every key with the prefix and below every later one', async () => {
+    await fc.assert(
       fc.property(key, key, (prefix, other) => {
         const end = prefixEnd(prefix);
         const hasPrefix = equalBytes(other.subarray(0, prefix.length), prefix);
@@ -97,8 +97,8 @@ describe('prefixEnd', () => {
 });
 
 describe('53-bit integers', () => {
-  it('survive a round trip, little-endian', () => {
-    fc.assert(
+  it('survive a round trip, little-endian', async () => {
+    await fc.assert(
       fc.property(fc.maxSafeNat(), fc.nat({ max: 8 }), (value, offset) => {
         const view = new DataView(new ArrayBuffer(16));
         writeU53(view, offset, value);
@@ -122,8 +122,8 @@ describe('53-bit integers', () => {
 describe('integers without a view', () => {
   const offsets = fc.nat({ max: 9 });
 
-  it('writes what a DataView writes', () => {
-    fc.assert(
+  it('writes what a DataView writes', async () => {
+    await fc.assert(
       fc.property(fc.maxSafeNat(), offsets, (value, at) => {
         const expected = new Uint8Array(20);
         const view = toDataView(expected);
@@ -141,8 +141,8 @@ describe('integers without a view', () => {
     );
   });
 
-  it('reads what a DataView reads', () => {
-    fc.assert(
+  it('reads what a DataView reads', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ minLength: 20, maxLength: 20 }), offsets, (bytes, at) => {
         expect(loadU16(bytes, at)).toBe(toDataView(bytes).getUint16(at, true));
         expect(loadU32(bytes, at)).toBe(toDataView(bytes).getUint32(at, true));

@@ -1,11 +1,11 @@
 import { crc32 as zlibCrc32 } from 'node:zlib';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { crc32 } from './crc32.ts';
 
 describe('crc32', () => {
-  it('is the CRC of zlib, for any part, from any seed', () => {
-    fc.assert(
+  it('is the CRC of zlib, for any part, from any seed', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ maxLength: 200 }),
         fc.nat({ max: 20 }),

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { compareBytes, EMPTY_BYTES } from './bytes.ts';
 import { compareToBound } from './key-order.ts';
@@ -15,8 +15,8 @@ const bound = fc.oneof(
 );
 
 describe('compareToBound', () => {
-  it('agrees with comparing the joined bytes, at any offset', () => {
-    fc.assert(
+  it('agrees with comparing the joined bytes, at any offset', async () => {
+    await fc.assert(
       fc.property(keyspace, key, bound, key, (id, bytes, other, before) => {
         const order = Math.sign(compareBytes(joined(id, bytes), other));
         expect(Math.sign(compareToBound(id, bytes, other))).toBe(order);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Prng, type Random, randomChance, randomFraction, randomInteger, randomPick } from './random.ts';
 
@@ -16,8 +16,8 @@ describe('Prng', () => {
     ]);
   });
 
-  it('gives equal streams for equal seeds and other ones for others', () => {
-    fc.assert(
+  it('gives equal streams for equal seeds and other ones for others', async () => {
+    await fc.assert(
       fc.property(fc.maxSafeNat(), fc.maxSafeNat(), (a, b) => {
         expect(draws(new Prng(a), 8)).toEqual(draws(new Prng(a), 8));
         if (a !== b) expect(draws(new Prng(a), 8)).not.toEqual(draws(new Prng(b), 8));

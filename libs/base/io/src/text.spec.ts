@@ -1,10 +1,10 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { decodeUtf8, encodeUtf8, utf8 } from './text.ts';
 
 describe('UTF-8', () => {
-  it('round-trips every well-formed text', () => {
-    fc.assert(
+  it('round-trips every well-formed text', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary' }), (text) => {
         const bytes = encodeUtf8(text);
         expect(bytes !== undefined && decodeUtf8(bytes)).toBe(text);
@@ -17,8 +17,8 @@ describe('UTF-8', () => {
     expect(encodeUtf8('\ud83d\ude00')).toEqual(Uint8Array.of(0xf0, 0x9f, 0x98, 0x80));
   });
 
-  it('decodes any bytes exactly or not at all', () => {
-    fc.assert(
+  it('decodes any bytes exactly or not at all', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 20 }), (bytes) => {
         const text = decodeUtf8(bytes);
         if (text !== undefined) expect(encodeUtf8(text)).toEqual(bytes);

@@ -1,17 +1,17 @@
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseExactJson, stringifyExactJson } from './exact-json.ts';
 
 it.each([false, true])(
   'a name with an escape sequence is not taken for an earlier name with a backslash (bigint: %s)',
-  (bigint) => {
+  async (bigint) => {
     const name = fc.string({ unit: fc.constantFrom('\\', 'n', '\n', '"', '1', '__proto__'), maxLength: 2 });
     const document = fc.dictionary(
       name,
       fc.oneof(name, fc.dictionary(name, fc.array(fc.constant(1234567890123456)))),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(document, (value) => {
         const text = JSON.stringify(value, null, 1);
         expect(JSON.stringify(parseExactJson(text, bigint), null, 1)).toBe(text);
@@ -67,8 +67,8 @@ it('a number as long as a value is scanned only once', () => {
   expect(parseExactJson(`1.${zeros}`)).toBe(1);
 });
 
-it('whole numbers are read as what they are, or refused', () => {
-  fc.assert(
+it('whole numbers are read as what they are, or refused', async () => {
+  await fc.assert(
     fc.property(fc.bigInt({ min: -(2n ** 70n), max: 2n ** 70n }), fc.jsonValue(), (number, other) => {
       const text = stringifyExactJson([other, number], true) ?? '';
       expect(text.endsWith(`,${number}]`)).toBe(true);
@@ -86,8 +86,8 @@ it('whole numbers are read as what they are, or refused', () => {
   );
 });
 
-it('every double comes back as it was', () => {
-  fc.assert(
+it('every double comes back as it was', async () => {
+  await fc.assert(
     fc.property(fc.double({ noDefaultInfinity: true, noNaN: true }), (double) => {
       // JavaScript writes -0 without its sign.
       const number = double === 0 ? 0 : double;

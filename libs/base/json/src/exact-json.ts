@@ -1,6 +1,6 @@
 // The SDK has a copy of this file, so it must not import anything.
 
-/** Functions for the source text of JSON (Node 22, browsers of 2025), which the TypeScript types lack. */
+/** Functions for the source text of JSON (Node.js, browsers of 2025), which the TypeScript types lack. */
 interface SourceTextAccess {
   parse(
     text: string,
@@ -79,7 +79,7 @@ export function parseExactNumber(source: string): number | bigint {
   throw new RangeError(CHANGED);
 }
 
-/** Like `JSON.parse`, but `JSON.stringify` writes every number of the result as it was written here. Needs Node 22. */
+/** Like `JSON.parse`, but `JSON.stringify` writes every number of the result as it was written here. */
 export function parseVerbatimJson(text: string): unknown {
   return parseJsonNumbers(text, (source, value) => (String(value) === source ? value : rawJson(source)));
 }

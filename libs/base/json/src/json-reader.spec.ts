@@ -1,5 +1,5 @@
 import { utf8 } from '@holdfast/io';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { JsonReader } from './json-reader.ts';
 
@@ -19,8 +19,8 @@ function read(reader: JsonReader, shape: unknown): unknown {
 }
 
 describe('JsonReader', () => {
-  it('reads what JSON.parse reads, however it is indented', () => {
-    fc.assert(
+  it('reads what JSON.parse reads, however it is indented', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue(), fc.constantFrom(0, 1, '\t'), (value, indent) => {
         const text = JSON.stringify(value, undefined, indent);
         const expected: unknown = JSON.parse(text);

@@ -1,6 +1,6 @@
 import { utf8 } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { findJsonProblem, JSON_DEPTH_MAX } from './scanner.ts';
 
@@ -40,7 +40,7 @@ it('accepts 256 levels and no more', () => {
   expect(findJsonProblem(nested(500_000))).toBe('it is nested deeper than 256 levels');
 });
 
-it('takes what JSON.parse takes, and nothing else', () => {
+it('takes what JSON.parse takes, and nothing else', async () => {
   const part = fc.constantFrom(
     ...Array.from('{}[]",:\\ \t\n'),
     '"a"',
@@ -59,7 +59,7 @@ it('takes what JSON.parse takes, and nothing else', () => {
     return text.slice(0, place) + put + text.slice(place + removed);
   });
   const pieces = fc.array(part, { maxLength: 8 }).map((parts) => parts.join(''));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.json(), almost, pieces), (text) => {
       // Only the scanner limits exponents.
       fc.pre(text.isWellFormed() && !/e[+-]?\d{15}/i.test(text));

@@ -1,10 +1,10 @@
 import { utf8 } from '@holdfast/io';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { SourceText } from './source-text.ts';
 
-it('returns the text at byte positions, in any order', () => {
-  fc.assert(
+it('returns the text at byte positions, in any order', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.string({ unit: 'binary' })), fc.array(fc.nat()), (parts, picks) => {
       const source = new SourceText(utf8(parts.join('')));
       const offset = (count: number): number => utf8(parts.slice(0, count).join('')).length;
@@ -16,8 +16,8 @@ it('returns the text at byte positions, in any order', () => {
   );
 });
 
-it('finds and decodes strings in short and long documents', () => {
-  fc.assert(
+it('finds and decodes strings in short and long documents', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), fc.string(), fc.nat(4000), (first, last, length) => {
       const value = first + 'x'.repeat(length) + last;
       const bytes = utf8(`[${JSON.stringify(value)}]`);

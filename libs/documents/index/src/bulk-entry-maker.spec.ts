@@ -1,13 +1,13 @@
 import { concatBytes, utf8 } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { BulkEntryMaker } from './bulk-entry-maker.ts';
 import { EntryMaker } from './entries.ts';
 
 const PREFIX = utf8('prefix');
 
-it('creates the entries of an EntryMaker, whatever surrounds the document', () => {
+it('creates the entries of an EntryMaker, whatever surrounds the document', async () => {
   const scalar = fc.oneof(
     fc.constantFrom('null', 'true', '-0', '1.50', '1e400', '"\\u0061\\u0000"', '"2026-01-01T00:00:00Z"'),
     fc.oneof(fc.double(), fc.integer(), fc.string({ unit: 'binary' })).map((value) => JSON.stringify(value)),
@@ -22,7 +22,7 @@ it('creates the entries of an EntryMaker, whatever surrounds the document', () =
   const field = fc.record({ path: fc.constantFrom(['a'], ['b', 'c'], ['z'], []), descending: fc.boolean() });
   const lists = fc.uniqueArray(field, { minLength: 1, maxLength: 3, selector: ({ path }) => path.join() });
   const rows = fc.array(fc.tuple(fc.uint8Array(), document, fc.boolean(), fc.nat(3000)), { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(lists, rows, (fields, some) => {
       const [bulk, general] = [BulkEntryMaker.of({ fields }, PREFIX), new EntryMaker({ fields })];
       for (const [userKey, text, expires, start] of some) {

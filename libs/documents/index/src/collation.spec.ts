@@ -5,7 +5,7 @@ import { computeKey, toTimeKey } from './collation.ts';
 import { parseIndexField } from './definition.ts';
 import { EntryMaker, findSpelling } from './entries.ts';
 import { UniqueValues } from './unique-values.ts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const [FIRST_DAY, LAST_DAY] = ['0000-01-01', '9999-12-31'].map((date) => Date.parse(date) / 86_400_000);
 
@@ -31,7 +31,7 @@ it.each([
   expect(toKey(text)).toBe(key);
 });
 
-it('has shortcuts that agree with the parser, also for texts that are nearly times', () => {
+it('has shortcuts that agree with the parser, also for texts that are nearly times', async () => {
   const seconds = fc.constantFrom(
     '05',
     '59',
@@ -46,7 +46,7 @@ it('has shortcuts that agree with the parser, also for texts that are nearly tim
   const clock = fc
     .tuple(seconds, fc.constantFrom('Z', '+00:00', '', '+01:00'))
     .map(([second, zone]) => `T23:04:${second}${zone}`);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.constantFrom('2026-02-28', '2026-10-10', '2026-04-30'),
       fc.oneof(fc.constant(''), clock),
@@ -64,9 +64,9 @@ it('has shortcuts that agree with the parser, also for texts that are nearly tim
   );
 });
 
-it('has the calendar of Date', () => {
+it('has the calendar of Date', async () => {
   const days = fc.integer({ min: FIRST_DAY, max: LAST_DAY });
-  fc.assert(
+  await fc.assert(
     fc.property(days, (day) => {
       const midnight = new Date(day * 86_400_000).toISOString();
       expect(toKey(midnight.slice(0, 10))).toBe(midnight);

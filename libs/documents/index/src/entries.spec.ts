@@ -1,6 +1,6 @@
 import { compareBytes, decodeUtf8, utf8 } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it, vi } from 'vitest';
 import type { IndexFields } from './definition.ts';
 import {
@@ -106,7 +106,7 @@ describe('the entries of a document', () => {
   });
 });
 
-it('puts rows in the order of their values, and then of their keys', () => {
+it('puts rows in the order of their values, and then of their keys', async () => {
   const [mixed, reversed] = [fieldsOf('-a', 'b'), fieldsOf('b', '-a')];
   const [maker, reversing] = [new EntryMaker({ fields: mixed }), new EntryMaker({ fields: reversed })];
   const value = fc.option(fc.oneof(fc.integer({ min: -3, max: 3 }), fc.constantFrom('', 'x', 'xy')), {
@@ -117,7 +117,7 @@ it('puts rows in the order of their values, and then of their keys', () => {
     a === undefined ? 0 : typeof a === 'number' ? 1 : 2;
   const compare = (a: number | string | undefined, b: number | string | undefined): number =>
     rank(a) - rank(b) || (a === b ? 0 : a! < b! ? -1 : 1);
-  fc.assert(
+  await fc.assert(
     fc.property(row, row, (one, other) => {
       const [x, y] = [one, other].map(
         ({ key, a, b }) => maker.buildEntries(utf8(key), utf8(JSON.stringify({ a, b })), false)[0].key,
@@ -137,10 +137,10 @@ it('puts rows in the order of their values, and then of their keys', () => {
   );
 });
 
-it('reads numbers and strings out of the index as JavaScript writes them', () => {
+it('reads numbers and strings out of the index as JavaScript writes them', async () => {
   const maker = new EntryMaker({ fields: fieldsOf('a') });
   const reader = new OrderedReader();
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.double({ noNaN: true, noDefaultInfinity: true }), fc.string()), (a) => {
       const json = JSON.stringify({ a });
       const [{ key, value }] = maker.buildEntries(utf8('k'), utf8(json), false);

@@ -1,7 +1,7 @@
 import { decodeUtf8, utf8 } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
 import { isPlainJson } from '@holdfast/json';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { FieldReader } from './field-reader.ts';
 import { parsePath } from './json-path.ts';
@@ -64,8 +64,8 @@ const almostJson = fc
       json.slice(0, at % (json.length + 1)) + char + json.slice((at % (json.length + 1)) + 1),
   );
 
-it('agrees with JSON.parse about what is JSON', () => {
-  fc.assert(
+it('agrees with JSON.parse about what is JSON', async () => {
+  await fc.assert(
     fc.property(fc.oneof(fc.json(), almostJson), (text) => {
       let isJson = true;
       try {
@@ -81,7 +81,7 @@ it('agrees with JSON.parse about what is JSON', () => {
   );
 });
 
-it('reads a document inside of larger memory as if it were alone', () => {
+it('reads a document inside of larger memory as if it were alone', async () => {
   const member = fc.record({ a: fc.json(), b: fc.string({ maxLength: 100 }), c: fc.double({ noNaN: true }) });
   const document = fc.oneof(
     almostJson,
@@ -90,7 +90,7 @@ it('reads a document inside of larger memory as if it were alone', () => {
   const [inside, alone] = [new FieldReader([[], ['a'], ['b']]), new FieldReader([[], ['a'], ['b']])];
   // Bytes after the document that could be read as a part of it.
   const border = fc.constantFrom('1', '.5', 'e1', '"', '}', ']', ',', ' ', '\\"');
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.tuple(document, border), { minLength: 1, maxLength: 5 }), (parts) => {
       const memory = utf8(parts.flat().join('').padEnd(4096, '7'));
       let start = 0;
@@ -109,7 +109,7 @@ it('reads a document inside of larger memory as if it were alone', () => {
   );
 });
 
-it('finds what JSON.parse finds, with many paths and repeated members', () => {
+it('finds what JSON.parse finds, with many paths and repeated members', async () => {
   const step = fc.constantFrom('a', 'b', 'ab', 'ba', 'c', 0, 1, 3);
   const { text } = fc.letrec<{ text: string }>((tie) => {
     const member = fc.tuple(fc.constantFrom('a', '\\u0061', 'b', 'ab', 'b\\u0061', 'c'), tie('text'));
@@ -133,7 +133,7 @@ it('finds what JSON.parse finds, with many paths and repeated members', () => {
     typeof value === 'object' && Array.isArray(value) === (typeof next === 'number')
       ? (value as Record<string, unknown>)[next]
       : undefined;
-  fc.assert(
+  await fc.assert(
     fc.property(paths, fc.array(text, { maxLength: 3 }), (sought, documents) => {
       const reader = new FieldReader(sought);
       for (const document of documents) {
@@ -166,14 +166,14 @@ it('finds the same fields in a plain document, although it ends at the last one'
   }
 });
 
-it('finds the same fields in any plain document, at any position of a larger buffer', () => {
+it('finds the same fields in any plain document, at any position of a larger buffer', async () => {
   const names = ['', 'a', 'b', 'é', 'a,', 'a'.repeat(33)];
   const name = fc.constantFrom(...names);
   const text = fc.string({ unit: fc.constantFrom('"', '\\', ',', '{', '}', '[', ']', ':', '#', 'a', 'é') });
   const leaf = fc.oneof(text, fc.integer(), fc.constant(null));
   const value = fc.oneof(leaf, fc.array(leaf), fc.dictionary(name, fc.oneof(leaf, fc.array(leaf))));
   const sought = fc.subarray([...names.map((one) => [one]), ['a', 'b'], ['b', 0], [0]]);
-  fc.assert(
+  await fc.assert(
     fc.property(
       sought,
       fc.dictionary(name, value),

@@ -1,5 +1,5 @@
 import { utf8 } from '@holdfast/io';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import type { IndexFields } from './definition.ts';
 import { EntryMaker } from './entries.ts';
@@ -19,7 +19,7 @@ function encode(indexes: readonly IndexFields[], bytes: Uint8Array, paths?: Inde
   ]);
 }
 
-it('gives indexes that share a document what each would compute alone', () => {
+it('gives indexes that share a document what each would compute alone', async () => {
   const long = fc.string().map((text) => text.padEnd(1100, 'x'));
   const value = fc.oneof(
     fc.jsonValue({ maxDepth: 2 }),
@@ -32,7 +32,7 @@ it('gives indexes that share a document what each would compute alone', () => {
     descending: fc.boolean(),
   });
   const index = fc.uniqueArray(field, { minLength: 1, maxLength: 3, selector: ({ path }) => path.join() });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(index, { maxLength: 4 }), document, (indexes, json) => {
       const bytes = utf8(JSON.stringify(json));
       expect(encode(indexes, bytes, new IndexedPaths(indexes.map((fields) => ({ fields }))))).toEqual(

@@ -1,6 +1,6 @@
 import { compareBytes, utf8 } from '@holdfast/io';
 import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { ORDERED_BYTES_MAX, OrderedWriter } from './ordered-writer.ts';
 
@@ -84,9 +84,9 @@ describe('values as ordered bytes', () => {
     for (let i = 1; i < bytes.length; i++) expect(compareBytes(bytes[i - 1], bytes[i])).toBeGreaterThan(0);
   });
 
-  it('agree with JavaScript about numbers, and are never a prefix of each other', () => {
+  it('agree with JavaScript about numbers, and are never a prefix of each other', async () => {
     const number = fc.oneof(fc.double({ noNaN: true, noDefaultInfinity: true }), fc.integer());
-    fc.assert(
+    await fc.assert(
       fc.property(number, number, (a, b) => {
         const [left, right] = [ordered(JSON.stringify(a)), ordered(JSON.stringify(b))];
         expect(Math.sign(compareBytes(left, right))).toBe(Math.sign(a - b));
@@ -97,8 +97,8 @@ describe('values as ordered bytes', () => {
     );
   });
 
-  it('are equal exactly when the values are', () => {
-    fc.assert(
+  it('are equal exactly when the values are', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 3 }), fc.jsonValue({ maxDepth: 3 }), (a, b) => {
         const [left, right] = [ordered(JSON.stringify(a)), ordered(JSON.stringify(b))];
         const isCut = Math.max(left.length, right.length) === ORDERED_BYTES_MAX;
@@ -141,10 +141,10 @@ function sorted(value: unknown): string {
   });
 }
 
-it('truncates a large object to the beginning of its complete form', () => {
+it('truncates a large object to the beginning of its complete form', async () => {
   const name = fc.string({ unit: fc.constantFrom('a', 'b', 'c', '\n'), maxLength: 3 });
   const members = fc.array(fc.tuple(name, fc.constantFrom(true, null, 7)), { maxLength: 80, size: 'max' });
-  fc.assert(
+  await fc.assert(
     fc.property(members, fc.integer({ min: 1, max: 60 }), (list, bytesMax) => {
       const json = utf8(`{${list.map(([key, value]) => `${JSON.stringify(key)}:${value}`).join(',')}}`);
       const [whole, cut] = [new OrderedWriter(Number.POSITIVE_INFINITY), new OrderedWriter(bytesMax)];

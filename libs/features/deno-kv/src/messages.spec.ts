@@ -54,8 +54,8 @@ it.each([
   expect(() => readAtomicWrite(hex(digits))).toThrow(MessageError);
 });
 
-it('ends with any bytes', () => {
-  fc.assert(
+it('ends with any bytes', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 60 }), (bytes) => {
       for (const read of [readAtomicWrite, readSnapshotRead, readWatch, readSnapshotReadOutput]) {
         try {

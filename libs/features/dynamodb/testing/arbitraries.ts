@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { type Item, readItem, type ScalarType } from '../src/values/attribute-value.ts';
 import { toCanonicalNumber } from '../src/values/number.ts';
 

@@ -1,11 +1,11 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { splitLines } from './split-lines.ts';
 
 it('gives the same lines, wherever the stream is cut', async () => {
   const line = fc.string({ unit: fc.constantFrom('a', 'é', '😀', ' ') });
   await fc.assert(
-    fc.asyncProperty(
+    fc.property(
       fc.array(line),
       fc.constantFrom('\n', '\r\n'),
       fc.integer({ min: 1, max: 7 }),

@@ -1,5 +1,5 @@
 import { AssertionError, nodeId } from '@holdfast/io';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { describeConf } from '../testing/describe.ts';
 import {
@@ -71,14 +71,14 @@ describe('changeConfiguration', () => {
     expect(follow(abc, changeOf('-1', 'joint'))).toBe('(2 3) && (1 2 3) leaves by itself');
   });
 
-  test('neighbours share a node in every pair of majorities, and every result is well formed', () => {
+  test('neighbours share a node in every pair of majorities, and every result is well formed', async () => {
     const step = fc.record({
       action: fc.constantFrom('add-voter' as const, 'add-learner' as const, 'remove' as const),
       node: fc.integer({ min: 1, max: 5 }).map(nodeId),
     });
     const transition = fc.constantFrom('auto' as const, 'joint' as const, 'joint-stay' as const);
     const change = fc.record({ steps: fc.array(step, { maxLength: 3 }), transition });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(change, { maxLength: 12 }), (changes) => {
         let conf = confOf([1, 2, 3]);
         for (const each of changes) {

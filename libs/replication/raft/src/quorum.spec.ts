@@ -1,6 +1,6 @@
 import { nodeId } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
 import { jointVote, majorityReached, quorumReached, type Tracked } from './quorum.ts';
 
@@ -34,9 +34,9 @@ describe('quorum arithmetic', () => {
     expect(reached(1, 2, 3, 4, 5)).toBe(3);
   });
 
-  test('what a majority has reached, against counting', () => {
+  test('what a majority has reached, against counting', async () => {
     const values = fc.array(fc.nat(9), { maxLength: 9 });
-    fc.assert(
+    await fc.assert(
       fc.property(values, values, (voters, outgoing) => {
         expect(majorityReached(voters.map(tracked), 'match')).toBe(bruteReached(voters));
         const joint = quorumReached(voters.map(tracked), outgoing.map(tracked), 'match');
@@ -46,10 +46,10 @@ describe('quorum arithmetic', () => {
     );
   });
 
-  test('votes, against counting', () => {
+  test('votes, against counting', async () => {
     const nodes = fc.uniqueArray(fc.integer({ min: 1, max: 7 }), { maxLength: 5 });
     const votes = fc.array(fc.tuple(fc.integer({ min: 1, max: 7 }), fc.boolean()), { maxLength: 7 });
-    fc.assert(
+    await fc.assert(
       fc.property(nodes, nodes, votes, (voters, outgoing, cast) => {
         const map = new Map(cast.map(([id, vote]) => [nodeId(id), vote]));
         const a = bruteVote(voters, map);

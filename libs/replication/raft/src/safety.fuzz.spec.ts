@@ -1,5 +1,5 @@
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, test } from 'vitest';
 import { CALM, Chaos, type ChaosOptions } from '../testing/chaos.ts';
 
@@ -54,9 +54,9 @@ const worlds: Record<string, ChaosOptions> = {
 
 describe('safety under random schedules, then progress', () => {
   for (const [name, options] of Object.entries(worlds)) {
-    test(name, () => {
+    test(name, async () => {
       const runs = scaled(100);
-      fc.assert(
+      await fc.assert(
         fc.property(fc.nat(0x7fffffff), (seed) => {
           new Chaos(seed, options).run().heal();
         }),

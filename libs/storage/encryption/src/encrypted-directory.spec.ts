@@ -62,7 +62,8 @@ describe('turning encryption on', () => {
       script: async (files, acknowledge) => {
         await fill(files);
         acknowledge('filled');
-        await Promise.race([(await lockEncrypted(files, masterKeys(NEW))).convert(), crashed(files)]);
+        const locked = await lockEncrypted(files, masterKeys(NEW));
+        await Promise.race([locked.convert(), crashed(files)]);
         acknowledge('encrypted');
       },
       verify: async (files, state) => {
@@ -182,7 +183,8 @@ describe('a rotation of the master key', () => {
         script: async (files, acknowledge) => {
           await fill(new EncryptedDisk(files, masterKeys(OLD)));
           acknowledge(true);
-          await Promise.race([(await lockEncrypted(files, masterKeys(NEW, OLD))).convert(), crashed(files)]);
+          const locked = await lockEncrypted(files, masterKeys(NEW, OLD));
+          await Promise.race([locked.convert(), crashed(files)]);
         },
         verify: async (files, isFilled) => {
           if (isFilled === undefined) return;

@@ -1,14 +1,14 @@
 import { compareBytes } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { storedKey, storedKeyEnd } from './stored-key.ts';
 
 const keys = fc.uint8Array({ maxLength: 4, max: 2 });
 
 describe('storedKey', () => {
-  it('is never empty, keeps the order, and comes back', () => {
-    fc.assert(
+  it('is never empty, keeps the order, and comes back', async () => {
+    await fc.assert(
       fc.property(keys, keys, (a, b) => {
         const x = storedKey(a);
         const y = storedKey(b);
@@ -20,8 +20,8 @@ describe('storedKey', () => {
     );
   });
 
-  it('with an extra byte, is the first stored key behind it', () => {
-    fc.assert(
+  it('with an extra byte, is the first stored key behind it', async () => {
+    await fc.assert(
       fc.property(keys, keys, (a, b) => {
         const behind = compareBytes(storedKey(b), storedKey(a, 1)) >= 0;
         expect(behind).toBe(compareBytes(b, a) > 0);

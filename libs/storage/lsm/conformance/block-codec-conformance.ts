@@ -1,6 +1,6 @@
 import { equalBytes, Prng } from '@holdfast/io';
 import type { BlockCodec } from '@holdfast/lsm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 
 /** The contract of every {@link BlockCodec}. */
@@ -23,9 +23,9 @@ export function blockCodecConformance(name: string, codec: BlockCodec): void {
   };
 
   describe(`${name} as BlockCodec`, () => {
-    it('gives back what it was given', () => {
-      fc.assert(fc.property(block, (input) => void roundTrip(input)));
-      fc.assert(
+    it('gives back what it was given', async () => {
+      await fc.assert(fc.property(block, (input) => void roundTrip(input)));
+      await fc.assert(
         fc.property(fc.uint8Array({ minLength: 1, maxLength: 5_000 }), (input) => void roundTrip(input)),
       );
     });
@@ -66,14 +66,14 @@ export function blockCodecConformance(name: string, codec: BlockCodec): void {
       expect(codec.decompress(packed, new Uint8Array(4_097))).toBe(false);
     });
 
-    it('never throws, whatever the input', () => {
+    it('never throws, whatever the input', async () => {
       const packed = codec.compress(new Uint8Array(4_096).fill(3, 0, 99), 4_096)!;
-      fc.assert(
+      await fc.assert(
         fc.property(fc.uint8Array({ maxLength: 300 }), fc.nat({ max: 5_000 }), (bytes, length) => {
           expect([true, false]).toContain(codec.decompress(bytes, new Uint8Array(length)));
         }),
       );
-      fc.assert(
+      await fc.assert(
         fc.property(fc.nat({ max: packed.length - 1 }), fc.integer({ min: 1, max: 255 }), (at, flip) => {
           const damaged = packed.slice();
           damaged[at]! ^= flip;

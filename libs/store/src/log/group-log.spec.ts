@@ -20,7 +20,7 @@ function empty(): GroupLog {
 }
 
 describe('GroupLog', () => {
-  it('agrees with an array that never forgets, under appends, overwrites and compactions', () => {
+  it('agrees with an array that never forgets, under appends, overwrites and compactions', async () => {
     const action = fc.oneof(
       fc.record({
         kind: fc.constant('append' as const),
@@ -29,7 +29,7 @@ describe('GroupLog', () => {
       }),
       fc.record({ kind: fc.constant('compact' as const), ahead: fc.nat(60) }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(action, { maxLength: 60 }), (actions) => {
         const log = empty();
         const model: Entry[] = [];

@@ -59,7 +59,7 @@ async function newTree(disk = new SimDisk({ seed: 1 })): Promise<Tree> {
 describe('StateMachine', () => {
   it('decides every condition as a map of revisions does, also inside one command', async () => {
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.array(fc.array(mutations, { minLength: 1, maxLength: 6 }), { maxLength: 8 }),
         fc.boolean(),
         async (commands, flush) => {
@@ -188,7 +188,7 @@ describe('StateMachine', () => {
       { minLength: 1, maxLength: 8 },
     );
     await fc.assert(
-      fc.asyncProperty(transactions, async (list) => {
+      fc.property(transactions, async (list) => {
         const tree = await newTree();
         const machine = new StateMachine(tree, RANGE);
         let model = new Map<number, string>();

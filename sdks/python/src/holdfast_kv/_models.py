@@ -27,7 +27,7 @@ SCALARS = frozenset({NoneType, bool, int, float, str, Decimal, timedelta, *_TEXT
 
 
 def is_typeddict(kind: Any) -> bool:
-    """Also true for the class of `typing_extensions`, which pydantic needs before Python 3.12."""
+    """Also true for the class of `typing_extensions`, which `typing.is_typeddict` does not know."""
     return isinstance(kind, type) and issubclass(kind, dict) and hasattr(kind, "__required_keys__")
 
 

@@ -23,8 +23,7 @@ interface Keys {
  * ```
  *
  * The tag is an HMAC-SHA256 of the scope and the content, and also the first counter block of AES-256-CTR. So a repeated request gets
- * the same cursor, and the keys can be derived once: with random nonces, GCM would allow only 2^32 cursors for a key. Node.js 22 and 24
- * have no SIV mode of their own.
+ * the same cursor, and the keys can be derived once: with random nonces, GCM would allow only 2^32 cursors for a key.
  */
 export class CursorCipher {
   readonly #keys: readonly Keys[];

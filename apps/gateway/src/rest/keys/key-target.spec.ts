@@ -1,6 +1,6 @@
 import { encodeUtf8, utf8 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { pathEndsWith, readKeyTarget } from './key-target.ts';
 
@@ -74,8 +74,8 @@ describe('readKeyTarget', () => {
     expect(keyOf('%41'.repeat(4096))).toHaveLength(4096);
   });
 
-  it('gives back every well-formed key, percent-encoded or as base64url', () => {
-    fc.assert(
+  it('gives back every well-formed key, percent-encoded or as base64url', async () => {
+    await fc.assert(
       fc.property(fc.string({ unit: 'binary', minLength: 1, maxLength: 50 }), (text) => {
         const key = Buffer.from(encodeUtf8(text) ?? []);
         expect(keyOf(encodeURIComponent(text))).toBe(key.toString('latin1'));

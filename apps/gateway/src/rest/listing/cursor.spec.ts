@@ -1,5 +1,5 @@
 import { utf8 } from '@holdfast/io';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { CursorCipher } from '../../core/cursors/cursor-cipher.ts';
 import { decodeCursor, encodeCursor } from './cursor.ts';
@@ -8,8 +8,8 @@ const cipher = new CursorCipher(new Uint8Array(32));
 const listing = utf8('users a-z');
 const bytes = fc.uint8Array({ maxLength: 100 });
 
-it('comes back as it was', () => {
-  fc.assert(
+it('comes back as it was', async () => {
+  await fc.assert(
     fc.property(bytes, bytes, fc.maxSafeNat(), (about, key, revision) => {
       const { key: again, revision: then } = decodeCursor(
         cipher,
@@ -22,9 +22,9 @@ it('comes back as it was', () => {
   );
 });
 
-it('is refused with one character changed, cut or added', () => {
+it('is refused with one character changed, cut or added', async () => {
   const cursor = encodeCursor(cipher, listing, { revision: 12, keyspaceId: 7, key: utf8('m') });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.nat(cursor.length), fc.constantFrom('', 'A', '_', 'Qx', '='), (at, char) => {
       const changed = cursor.slice(0, at) + char + cursor.slice(at + 1);
       fc.pre(changed !== cursor);

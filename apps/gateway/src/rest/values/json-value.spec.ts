@@ -1,6 +1,6 @@
 import { utf8 } from '@holdfast/io';
 import { RawJson } from '@holdfast/json';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { toStored, valueMembers } from './json-value.ts';
 
@@ -41,8 +41,8 @@ it('stores what it is given, in one form', () => {
   expect(() => toStored({ text: 'x'.repeat(1024 * 1024 + 1) })).toThrow('HF_VALUE_TOO_LARGE');
 });
 
-it('gives back every text and every byte', () => {
-  fc.assert(
+it('gives back every text and every byte', async () => {
+  await fc.assert(
     fc.property(fc.string({ unit: 'binary' }), fc.uint8Array(), (text, bytes) => {
       const stored = toStored({ text });
       const type = Buffer.from(stored.contentType).toString();

@@ -1,6 +1,6 @@
 import { Buffer } from 'node:buffer';
 import { BLOOM_LINE_BYTES } from '@holdfast/io';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { pureByteKernels } from './pure-byte-kernels.ts';
 import { WasmByteKernels } from './wasm-byte-kernels.ts';
@@ -15,8 +15,8 @@ describe.each([
   ['pureByteKernels', pureByteKernels],
   ['WasmByteKernels', wasm ?? pureByteKernels],
 ])('%s', (_, kernels) => {
-  it('hashes each key independently of its neighbours', () => {
-    fc.assert(
+  it('hashes each key independently of its neighbours', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.uint8Array({ maxLength: 24 }), { maxLength: 20 }),
         fc.boolean(),

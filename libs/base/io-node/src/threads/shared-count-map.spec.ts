@@ -1,14 +1,14 @@
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { countedKey, runPart } from '../../testing/stress-parts.ts';
 import { allocateCountMap, SharedCountMap } from './shared-count-map.ts';
 
 describe('SharedCountMap', () => {
-  it('agrees with a Map, for all keys and beyond 32 bits', () => {
+  it('agrees with a Map, for all keys and beyond 32 bits', async () => {
     const key = fc.oneof(fc.nat({ max: 20 }), fc.maxSafeNat(), fc.constant(Number.MAX_SAFE_INTEGER));
     const addition = fc.tuple(key, fc.nat({ max: 2 ** 31 - 1 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(addition, { maxLength: 100 }), (additions) => {
         const map = new SharedCountMap(allocateCountMap(100));
         const model = new Map<number, number>();

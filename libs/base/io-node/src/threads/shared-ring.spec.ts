@@ -1,5 +1,5 @@
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { recordByte, recordLength, runPart } from '../../testing/stress-parts.ts';
 import { Doorbell, DOORBELL_BYTES } from './doorbell.ts';
@@ -54,13 +54,13 @@ describe('the shared ring', () => {
     consumer.wait();
   });
 
-  it('is a bounded queue under any mixture of pushes, publishes and takes', () => {
+  it('is a bounded queue under any mixture of pushes, publishes and takes', async () => {
     const step = fc.oneof(
       fc.nat({ max: 56 }).map((length) => ({ kind: 'push' as const, length })),
       fc.constant({ kind: 'publish' as const }),
       fc.constant({ kind: 'take' as const }),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
         const { producer, consumer } = pair(128);
         const open: string[] = [];

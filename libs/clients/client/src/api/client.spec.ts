@@ -1,7 +1,7 @@
 import { compareBytes, type Revision, utf8 } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
 import { HoldfastError } from '@holdfast/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FakeCluster } from '../../testing/fake-cluster.ts';
 import { type BatchError, BatchWriteError, bytes, type Client, json, type Row, text } from '../index.ts';
@@ -304,7 +304,7 @@ describe('scan', () => {
       maxLength: 3,
     });
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.uniqueArray(letter, { maxLength: 3 }),
         fc.uniqueArray(letter, { maxLength: 12 }),
         fc.option(letter),

@@ -40,8 +40,8 @@ export const text: Codec<string> = {
 
 export interface JsonOptions {
   /**
-   * Integers outside of the safe range are read as `bigint`, and `bigint` is written as an integer. Needs Node 22 or a
-   * browser of 2025. Default false: values with such integers are rejected.
+   * Integers outside of the safe range are read as `bigint`, and `bigint` is written as an integer. A browser must be
+   * of 2025 or later. Default false: values with such integers are rejected.
    */
   readonly bigint?: boolean | undefined;
 }

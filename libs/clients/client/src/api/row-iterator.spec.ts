@@ -1,5 +1,5 @@
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RowIterator, type RowSource } from './row-iterator.ts';
 
@@ -62,7 +62,7 @@ async function outcomes(
 describe('RowIterator', () => {
   it('gives what a generator over the same pages gives, however it is called', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.array(page, { maxLength: 6 }), calls, async (pages, script) => {
+      fc.property(fc.array(page, { maxLength: 6 }), calls, async (pages, script) => {
         const expected = await outcomes(generated(new Pages(pages)), script);
         expect(await outcomes(new RowIterator(new Pages(pages)), script)).toEqual(expected);
       }),

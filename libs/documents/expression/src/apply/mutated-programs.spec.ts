@@ -3,7 +3,7 @@ import { EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
 import { JSON_DEPTH_MAX } from '@holdfast/json';
 import { encodeStatementStep } from '@holdfast/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import type { Row } from '../evaluate/row-view.ts';
 import { PatchError } from '../patch/patch-error.ts';
@@ -196,7 +196,7 @@ it.each([
     const numRuns = scaled(2000);
     const guards = [EMPTY_BYTES, EMPTY_BYTES, toGuard(KEY)];
     let verified = 0;
-    const property = fc.asyncProperty(mutated(body), fc.tuple(row, row, row), async (text, rows) => {
+    const property = fc.property(mutated(body), fc.tuple(row, row, row), async (text, rows) => {
       const program = utf8(text);
       if (unlessInvalid(() => format.decode(program)) === undefined) return;
       verified++;

@@ -73,10 +73,10 @@ describe('a merge patch', () => {
       fc.dictionary(fc.constantFrom('a', 'b', 'c', ''), tie('json')),
     ),
   }));
-  it('gives the text that SQLite gives', () => {
+  it('gives the text that SQLite gives', async () => {
     using database = new DatabaseSync(':memory:');
     const oracle = database.prepare('SELECT json_patch(?, ?) AS result');
-    fc.assert(
+    await fc.assert(
       fc.property(json, json, (...values) => {
         const [document, given] = values.map((value) => JSON.stringify(value));
         expect(merge(document, given)).toBe(oracle.get(document, given)?.['result']);
@@ -220,7 +220,7 @@ describe('a JSON Patch', () => {
     expect(budget.steps).toMatchInlineSnapshot(`28141`);
   });
 
-  it('gives valid JSON or an expected error for any operations', () => {
+  it('gives valid JSON or an expected error for any operations', async () => {
     const path = fc
       .array(fc.constantFrom('/a', '/b', '/0', '/1', '/-'), { maxLength: 3 })
       .map((tokens) => tokens.join(''));
@@ -232,7 +232,7 @@ describe('a JSON Patch', () => {
         fc.constantFrom('1', '[ ]', '{ }', '[1 ,1]'),
       ),
     );
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(operation, { minLength: 8 }), (operations) => {
         let document = ' { "a" : [ 1 , { "b" : 1 } , 1 ] , "b" : 2 , "b" : { } } ';
         for (const one of operations) {
@@ -247,10 +247,10 @@ describe('a JSON Patch', () => {
 });
 
 describe('an increment', () => {
-  it('has the result of + in SQL, which a client reads without a loss', () => {
+  it('has the result of + in SQL, which a client reads without a loss', async () => {
     const plus = createCalculator('+');
     const double = fc.double({ min: -1e12, max: 1e12, noNaN: true });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(double, { maxLength: 24 }), (deltas) => {
         let document = '[0]';
         for (const delta of deltas.map(String)) {

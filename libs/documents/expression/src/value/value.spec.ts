@@ -1,5 +1,5 @@
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { createCalculator } from './arithmetic.ts';
 import { numericText, parseNumeric, toInteger } from './decimal.ts';
@@ -48,8 +48,8 @@ it('has a text for every number that JSON has', () => {
   expect(JSON.parse(`[${text(parseNumeric('-5e-999999999999999999999'))}]`)).toEqual([-0]);
 });
 
-it('keeps the numbers that JavaScript keeps', () => {
-  fc.assert(
+it('keeps the numbers that JavaScript keeps', async () => {
+  await fc.assert(
     fc.property(fc.double({ noNaN: true, noDefaultInfinity: true }), (value) => {
       expect(numericText(parseNumeric(JSON.stringify(value)))).toBe(JSON.stringify(value));
     }),
@@ -57,9 +57,9 @@ it('keeps the numbers that JavaScript keeps', () => {
   );
 });
 
-it('matches patterns as a regular expression does', () => {
+it('matches patterns as a regular expression does', async () => {
   const letters = fc.string({ unit: fc.constantFrom('a', 'b', '%', '_', '\u{1F600}'), maxLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(letters, letters, (subject, pattern) => {
       const expression = Array.from(pattern)
         .map((char) => ({ '%': '[^]*', _: '[^]' })[char] ?? char)

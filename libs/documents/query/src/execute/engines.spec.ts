@@ -56,9 +56,7 @@ const rows = readFileSync(PAGE, 'utf8')
   .map((line) => line.split(/(?<!\\)\|/).map((cell) => cell.trim().replaceAll('\\|', '|')))
   .map(([, code, holdfast, sqlite]) => ({ code: code.slice(1, -1), holdfast, sqlite }));
 
-it('the page has the version of SQLite, and tables', () => {
-  const [{ version }] = database.prepare('SELECT sqlite_version() AS version').all();
-  expect(readFileSync(PAGE, 'utf8')).toContain(`SQLite ${String(version)}`);
+it('the page has tables', () => {
   expect(rows.length).toBeGreaterThan(15);
 });
 

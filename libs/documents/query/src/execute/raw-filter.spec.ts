@@ -4,7 +4,7 @@ import { expect, it } from 'vitest';
 import { bindQuery } from '../../testing/run-query.ts';
 import type { DeleteStatement } from '../language/ast.ts';
 import { RawFilter } from './raw-filter.ts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 function filterOf(condition: string, ...parameters: readonly string[]): RawFilter | undefined {
   const { statement } = bindQuery(`DELETE FROM k WHERE ${condition}`, parameters);
@@ -24,7 +24,7 @@ function rowsIn(memory: Uint8Array, documents: readonly string[], epoch: number)
   });
 }
 
-it('passes over no row for which the condition is true', () => {
+it('passes over no row for which the condition is true', async () => {
   const text = fc.string({
     unit: fc.constantFrom('a', 'b', '"', '\\', '\n', 'é', '\u{1F600}'),
     maxLength: 3,
@@ -41,7 +41,7 @@ it('passes over no row for which the condition is true', () => {
     minLength: 1,
     maxLength: 3,
   });
-  fc.assert(
+  await fc.assert(
     fc.property(text, pages, (wanted, all) => {
       const memory = new Uint8Array(64 * 1024);
       const filters = {

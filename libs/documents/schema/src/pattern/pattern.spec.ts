@@ -1,6 +1,6 @@
 import { utf8 } from '@holdfast/io';
 import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Meter } from '../meter.ts';
 import { lookUpProperty } from './code-points.ts';
@@ -43,8 +43,8 @@ const anyText = fc.string({
   maxLength: 6,
 });
 
-it('agrees with the engine of the runtime, and charges the same steps with and without its cache', () => {
-  fc.assert(
+it('agrees with the engine of the runtime, and charges the same steps with and without its cache', async () => {
+  await fc.assert(
     fc.property(anyPattern, fc.array(anyText, { minLength: 6 }), (source, texts) => {
       // Without the prefix, V8 also tries an empty match in the middle of a surrogate pair.
       const native = new RegExp(`^[^]*?(?:${source})`, 'u');

@@ -1,5 +1,5 @@
 import { compareBytes, utf8 } from '@holdfast/io';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { middleKey } from './middle-key.ts';
 
@@ -9,9 +9,9 @@ test('divides evenly distributed keys into halves', () => {
   expect(keys.filter((key) => compareBytes(key, middle) < 0)).toHaveLength(500);
 });
 
-test('is between any two keys, or there is none', () => {
+test('is between any two keys, or there is none', async () => {
   const key = fc.uint8Array({ minLength: 1, maxLength: 12 });
-  fc.assert(
+  await fc.assert(
     fc.property(key, key, (a, b) => {
       const [first, last] = [a, b].sort(compareBytes);
       const middle = middleKey(first, last);

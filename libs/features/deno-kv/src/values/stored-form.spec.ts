@@ -1,7 +1,7 @@
 import { deserialize, serialize } from 'node:v8';
 import { utf8 } from '@holdfast/io';
 import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it, onTestFinished, vi } from 'vitest';
 import { type KvValue, ValueEncoding } from '../messages.ts';
 import { kvValueSteps, type StoredForm, toStoredForm } from './stored-form.ts';
@@ -106,7 +106,7 @@ it('converts many members whose names are indexes in steps, without creating the
 it.each([
   ['small', ''],
   ['large', ' '.repeat(17_000)],
-])('returns what JSON.parse returns for a %s document', (_, padding) => {
+])('returns what JSON.parse returns for a %s document', async (_, padding) => {
   const check = (text: string): void =>
     expect(deserialize(toKvValue(storedJson(text + padding)).data)).toEqual(JSON.parse(text));
   check('{"a":[1,{"b":2,"b":3}],"7":1,"c":0,"\\u0061":"x","7":[],"__proto__":{"d":"é"}}');
@@ -114,7 +114,7 @@ it.each([
   check(JSON.stringify(Array.from({ length: 20_000 }, (_, i) => i / 2)));
   check(JSON.stringify(Array.from({ length: 300 }, (_, i) => 'x'.repeat(i) + (i % 3 === 0 ? 'é' : ''))));
   const values = fc.jsonValue({ stringUnit: 'binary' });
-  fc.assert(
+  await fc.assert(
     fc.property(values, fc.nat(2), (value, indent) => {
       const text = ` ${JSON.stringify(value, undefined, indent)} `;
       // Long integers become a `bigint`.

@@ -14,8 +14,8 @@ it('reads what Deno 2.9.6 writes', () => {
   expect(bigintOfV8(hex('ff105a10d20a1feb8ca954ab'))).toBe(12345678901234567890n);
 });
 
-it('gives any JSON value as JSON', () => {
-  fc.assert(
+it('gives any JSON value as JSON', async () => {
+  await fc.assert(
     fc.property(fc.jsonValue({ noUnicodeString: false }), (value) => {
       const copy: unknown = JSON.parse(JSON.stringify(value));
       expect(JSON.parse(jsonOfV8(serialize(copy)) ?? '')).toEqual(copy);
@@ -56,10 +56,10 @@ it('reads integers of any sign, up to 1,024 bits', () => {
   expect(bigintOfV8(serialize(1))).toBeUndefined();
 });
 
-it('ends with any bytes, and leaves unknown versions alone', () => {
+it('ends with any bytes, and leaves unknown versions alone', async () => {
   expect(jsonOfV8(hex('ff114902'))).toBeUndefined();
   const tags = fc.uint8Array({ maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(tags, (bytes) => {
       const json = jsonOfV8(Uint8Array.of(0xff, 15, ...bytes));
       if (json !== undefined) JSON.parse(json);

@@ -1,15 +1,15 @@
 import { Prng, randomInteger, utf8 } from '@holdfast/io';
 import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
 import { VALUE_BYTES_MAX } from '@holdfast/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ITEMS } from '../../testing/arbitraries.ts';
 import { ITEM_BYTES_MAX } from '../limits.ts';
 import { isSameItem, type Item, readItem, sizeOfItem } from './attribute-value.ts';
 import { decodeItem, encodeItem } from './document.ts';
 
-it('returns every item unchanged, also when it is packed', () => {
-  fc.assert(
+it('returns every item unchanged, also when it is packed', async () => {
+  await fc.assert(
     fc.property(ITEMS, fc.constantFrom(0, VALUE_BYTES_MAX), (item, bytesMax) =>
       isSameItem(item, decodeItem(encodeItem(item, bytesMax)) as Item),
     ),

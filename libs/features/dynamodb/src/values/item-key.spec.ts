@@ -1,5 +1,5 @@
 import { findRowKey } from '@holdfast/schema';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { SCALARS } from '../../testing/arbitraries.ts';
 import { compareValues, createItem } from './attribute-value.ts';
@@ -8,10 +8,10 @@ import { encodeKey } from './item-key.ts';
 
 it.each(['S', 'N', 'B'] as const)(
   'sorts the keys of a partition like values of type %s, and ranges derive the same ones',
-  (type) => {
+  async (type) => {
     const schema = ['p', 's'].map((name) => ({ name, type }));
     const value = SCALARS[type].map((content) => ({ [type]: content }));
-    fc.assert(
+    await fc.assert(
       fc.property(value, value, value, (p, a, b) => {
         const [first, second] = [a, b].map((s) => createItem({ p, s }));
         const key = encodeKey(schema, first);

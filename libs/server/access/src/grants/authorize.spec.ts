@@ -1,6 +1,6 @@
 import { compareBytes, utf8 } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { authorize, grantedKeyspace, grantedSpans, type Span, WHOLE_KEYSPACE } from './authorize.ts';
 import {
@@ -121,8 +121,8 @@ describe('authorize, over all short keys', () => {
       : ['', 'a', 'b', 'c', 'd'].flatMap((two) => [one + two, `${one}${two}\0`, `${one}${two}z`]),
   );
 
-  it('allows an interval exactly where each of its keys is allowed', () => {
-    fc.assert(
+  it('allows an interval exactly where each of its keys is allowed', async () => {
+    await fc.assert(
       fc.property(grants, role, word(0), word(1), (granted, asked, start, end) => {
         const who = { id: 'p', tenant: 't', limits: {}, grants: granted.map(toGrant) };
         const [from, to] = [utf8(start), utf8(end)];
@@ -141,8 +141,8 @@ describe('authorize, over all short keys', () => {
     );
   });
 
-  it('never loses a right by another grant, nor gains one by a lesser role', () => {
-    fc.assert(
+  it('never loses a right by another grant, nor gains one by a lesser role', async () => {
+    await fc.assert(
       fc.property(grants, grants, role, word(1), (granted, more, asked, text) => {
         const decide = (list: readonly GrantJson[], as: Role) =>
           authorize({ grants: list.map(toGrant) }, as, { name: 'x' }, key(text));
@@ -156,8 +156,8 @@ describe('authorize, over all short keys', () => {
     );
   });
 
-  it('hides a keyspace in which nothing is granted, whatever is asked', () => {
-    fc.assert(
+  it('hides a keyspace in which nothing is granted, whatever is asked', async () => {
+    await fc.assert(
       fc.property(role, word(1), (asked, text) => {
         const who = principal({ keyspace: 'other', role: 'admin' });
         expect(authorize(who, asked, { name: 'x' }, key(text))).toBe('keyspace_hidden');

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { TokenBucket } from './token-bucket.ts';
 
@@ -11,8 +11,8 @@ const steps = fc.array(
 const CLOSE = 1e-6;
 
 describe('a token bucket', () => {
-  it('never gives more than its rate over any stretch of time, plus what it holds', () => {
-    fc.assert(
+  it('never gives more than its rate over any stretch of time, plus what it holds', async () => {
+    await fc.assert(
       fc.property(rate, steps, (perSecond, asked) => {
         const bucket = new TokenBucket(perSecond, 0);
         const taken: { atMs: number; amount: number }[] = [];
@@ -35,8 +35,8 @@ describe('a token bucket', () => {
     );
   });
 
-  it('returns the exact time to wait', () => {
-    fc.assert(
+  it('returns the exact time to wait', async () => {
+    await fc.assert(
       fc.property(
         rate,
         fc.integer({ min: 1, max: 100 }),

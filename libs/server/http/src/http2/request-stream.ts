@@ -1,11 +1,16 @@
 import type { ClientRequest, IncomingMessage, RequestOptions } from 'node:http';
 import { constants, type ServerHttp2Stream } from 'node:http2';
-import { hasTooManyChunks, HTTP_REQUEST_MS_MAX } from '../server/http-edge.ts';
+import { HTTP_REQUEST_MS_MAX } from '../server/http-edge.ts';
 import { LINGER_BYTES_MAX } from '../server/lingering-close.ts';
 import { BodyBuffer } from './body-buffer.ts';
 import type { DirectResponse, DirectService } from './direct-service.ts';
 import { HTTP2_READER_MS_MAX } from './limits.ts';
 import { ordinaryOptions, type RequestHead, responseHeaders } from './request-head.ts';
+
+/** Most HTTP/2 frames of a request body, besides one for every {@link FRAME_BYTES} bytes that it has. */
+export const BODY_FRAMES_MAX = 2048;
+/** A frame costs about as much processor time as this many bytes. */
+const FRAME_BYTES = 512;
 
 /** Largest body that is collected for the direct service, in bytes. */
 const BODY_BYTES_MAX = 16 * 1024;
@@ -91,7 +96,7 @@ export class RequestStream implements DirectResponse {
 
   #data(bytes: Buffer): void {
     this.#bytes += bytes.length;
-    if (hasTooManyChunks(++this.#frames, this.#bytes)) {
+    if (++this.#frames > BODY_FRAMES_MAX + this.#bytes / FRAME_BYTES) {
       this.cut();
     } else if (!this.#wantsBody) {
       // The stream is not reset at once, because then some clients lose the response.

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { bearerToken, digestToken, sameDigest, TOKEN_LENGTH_MAX } from './bearer-token.ts';
 
@@ -22,8 +22,8 @@ describe('bearerToken', () => {
   });
 });
 
-it('tokens are the same exactly when their digests are', () => {
-  fc.assert(
+it('tokens are the same exactly when their digests are', async () => {
+  await fc.assert(
     fc.property(fc.string(), fc.string(), (a, b) => {
       expect(sameDigest(digestToken(a), digestToken(b))).toBe(a === b);
     }),

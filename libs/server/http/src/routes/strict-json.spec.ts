@@ -1,7 +1,7 @@
 import { FULL_SCALE_ONLY, scaled } from '@holdfast/io/test-scale';
 import { JSON_DEPTH_MAX, RawJson } from '@holdfast/json';
 import { HoldfastError } from '@holdfast/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { parseStrictJson, strictJsonSteps } from './strict-json.ts';
 
@@ -18,8 +18,8 @@ function refusal(bytes: string | Uint8Array): string {
 }
 
 describe('parseStrictJson', () => {
-  it('reads what JSON.parse reads', () => {
-    fc.assert(
+  it('reads what JSON.parse reads', async () => {
+    await fc.assert(
       fc.property(fc.jsonValue({ maxDepth: 5 }), fc.constantFrom(undefined, 2, '\t'), (value, space) => {
         const text = JSON.stringify(value, undefined, space);
         // Integers beyond 2^53 are rejected.
@@ -31,8 +31,8 @@ describe('parseStrictJson', () => {
     );
   });
 
-  it('refuses what JSON.parse refuses', () => {
-    fc.assert(
+  it('refuses what JSON.parse refuses', async () => {
+    await fc.assert(
       fc.property(
         fc.array(fc.constantFrom(...Array.from('{}[]",:\\ 01e.-+tnu\u0001')), { maxLength: 8 }),
         (chars) => {

@@ -2,7 +2,7 @@ import { connect } from 'node:net';
 import Fastify, { type FastifyInstance } from 'fastify';
 import { afterEach, beforeEach, describe, expect, it } from 'vitest';
 import { headerName } from './header-name.ts';
-import { addEdgeHook, BODY_CHUNKS_MAX, httpEdgeOptions } from './http-edge.ts';
+import { addEdgeHook, httpEdgeOptions } from './http-edge.ts';
 import { LINGER_BYTES_MAX } from './lingering-close.ts';
 
 const BODY_BYTES_MAX = 1024;
@@ -87,18 +87,6 @@ describe('an answer that comes before the end of its request', () => {
     const head = 'PUT /values HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n';
     const chunk = [`${LARGE.length.toString(16)}\r\n`, LARGE, '\r\n0\r\n\r\n'];
     expect(await exchange(head, ...chunk)).toMatch(/^HTTP\/1.1 413 /);
-  });
-
-  it.each([
-    [BODY_CHUNKS_MAX, '200 OK'],
-    [100_000, '400 .*small chunks'],
-  ])('comes only for a body with too many small chunks: %i', async (chunks, response) => {
-    await listen();
-    const head =
-      'PUT /large HTTP/1.1\r\nHost: x\r\nConnection: close\r\nContent-Type: a/b\r\nTransfer-Encoding: chunked\r\n\r\n';
-    expect(await exchange(head, '1\r\na\r\n'.repeat(chunks), '0\r\n\r\n')).toMatch(
-      new RegExp(`^HTTP/1.1 ${response}`, 's'),
-    );
   });
 
   it('is the last one, and nothing behind it is taken for a request', async () => {

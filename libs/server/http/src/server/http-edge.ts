@@ -1,4 +1,4 @@
-import { IncomingMessage, type Server } from 'node:http';
+import type { IncomingMessage, Server } from 'node:http';
 import type { Socket } from 'node:net';
 import { type ErrorCode, HoldfastError } from '@holdfast/wire';
 import type { FastifyHttpOptions, FastifyInstance } from 'fastify';
@@ -16,34 +16,6 @@ const HTTP_HEADERS_MS_MAX = 10_000;
 const HTTP_CHECK_MS = 2000;
 /** From the first byte of a request to the end of its body, in milliseconds. */
 export const HTTP_REQUEST_MS_MAX = 60_000;
-/** Most chunks or HTTP/2 frames of a request body, besides one for every {@link CHUNK_BYTES} bytes that it has. */
-export const BODY_CHUNKS_MAX = 2048;
-/** A chunk costs about as much processor time as this many bytes. */
-const CHUNK_BYTES = 512;
-
-/** Whether a body has arrived in more pieces than its size justifies. */
-export function hasTooManyChunks(chunks: number, bytes: number): boolean {
-  return chunks > BODY_CHUNKS_MAX + bytes / CHUNK_BYTES;
-}
-
-/** Ends the connection of a body in tiny chunks, of which the parser would deliver hundreds of thousands in one turn. */
-class EdgeRequest extends IncomingMessage {
-  #chunks = 0;
-  #bytes = 0;
-  #isRefused = false;
-
-  override push(chunk: Uint8Array | null): boolean {
-    if (this.#isRefused) return true;
-    if (chunk === null) return super.push(chunk);
-    this.#bytes += chunk.length;
-    if (!hasTooManyChunks(++this.#chunks, this.#bytes) || this.headers['transfer-encoding'] === undefined)
-      return super.push(chunk);
-    this.#isRefused = true;
-    const detail = `the body has more than ${BODY_CHUNKS_MAX} small chunks: send larger ones`;
-    refuseRaw(new HoldfastError('HF_BAD_REQUEST', { detail }), this.socket);
-    return true;
-  }
-}
 
 /**
  * Options of Fastify for all apps: limits for header fields and slow requests, request ids, and problem documents even
@@ -57,7 +29,6 @@ export function httpEdgeOptions(): FastifyHttpOptions<Server> {
     requestTimeout: HTTP_REQUEST_MS_MAX,
     return503OnClosing: false,
     http: {
-      IncomingMessage: EdgeRequest,
       ServerResponse: EdgeResponse,
       // `addEdgeHook` rejects requests without one, with a reason.
       requireHostHeader: false,
@@ -133,9 +104,7 @@ function refuseRaw(error: Error & { readonly code?: string }, socket: Socket): v
   }
   const code = CODE_OF_PARSER[error.code ?? ''] ?? 'HF_BAD_REQUEST';
   const problem = toProblem(
-    error instanceof HoldfastError
-      ? error
-      : new HoldfastError(code, code === 'HF_BAD_REQUEST' ? { detail: 'not HTTP' } : {}),
+    new HoldfastError(code, code === 'HF_BAD_REQUEST' ? { detail: 'not HTTP' } : {}),
     '',
   );
   const body = JSON.stringify(problem);

@@ -1,3 +1,4 @@
+#!/usr/bin/env node
 /** The command of the package `holdfast`: the servers, and the command line of `apps/cli`. */
 import { join } from 'node:path';
 import { replaceProcess } from '../runtime-flags.ts';

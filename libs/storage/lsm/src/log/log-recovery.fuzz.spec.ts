@@ -1,7 +1,7 @@
 import { pureKernels, utf8, toDataView } from '@holdfast/io';
 import { SimDisk } from '@holdfast/sim';
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CorruptionError } from '../errors.ts';
 import { headerFault, readRecord, SEGMENT_HEADER_BYTES } from './log-format.ts';
@@ -26,8 +26,8 @@ async function makeLog(disk: SimDisk): Promise<void> {
 }
 
 describe('whatever the bytes of a log are', () => {
-  it('a header or a record is refused, never misread and never thrown about', () => {
-    fc.assert(
+  it('a header or a record is refused, never misread and never thrown about', async () => {
+    await fc.assert(
       fc.property(
         fc.uint8Array({ minLength: SEGMENT_HEADER_BYTES, maxLength: 400 }),
         fc.nat(300),
@@ -46,7 +46,7 @@ describe('whatever the bytes of a log are', () => {
     const size = clean.files('/log').find(({ path }) => path === SEGMENT)!.inode.size;
     const change = fc.record({ at: fc.nat(size - 1), bit: fc.nat(7) });
     await fc.assert(
-      fc.asyncProperty(fc.array(change, { minLength: 1, maxLength: 5 }), async (changes) => {
+      fc.property(fc.array(change, { minLength: 1, maxLength: 5 }), async (changes) => {
         const disk = new SimDisk({ seed: 1 });
         await makeLog(disk);
         const { inode } = disk.files('/log').find(({ path }) => path === SEGMENT)!;

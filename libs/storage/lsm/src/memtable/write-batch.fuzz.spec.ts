@@ -1,6 +1,6 @@
 import { utf8 } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { Arena } from './arena.ts';
 import { Memtable } from './memtable.ts';
@@ -13,7 +13,7 @@ right.deleteRange(utf8('a'), undefined, 9);
 right.mark(3, utf8('mark'));
 
 /** These bytes come from a log record with a valid checksum, so this is the last check. */
-it('a batch is decoded whole or refused, and what was decoded can be applied', () => {
+it('a batch is decoded whole or refused, and what was decoded can be applied', async () => {
   const bytes = right.encoded().slice();
   const change = fc.tuple(fc.nat(bytes.length - 1), fc.nat(255));
   const almost = fc.array(change, { minLength: 1, maxLength: 3 }).map((changes) => {
@@ -22,7 +22,7 @@ it('a batch is decoded whole or refused, and what was decoded can be applied', (
     return wrong;
   });
   let refused = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(fc.oneof(fc.uint8Array({ maxLength: 200 }), almost), (records) => {
       const batch = new WriteBatch();
       if (!batch.decode(records)) {

@@ -1,5 +1,5 @@
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { Found } from '../memtable/memtable.ts';
 import { compareRanges } from '../read/compare.ts';
@@ -52,14 +52,14 @@ function written({
 }
 
 describe('a block', () => {
-  it('is searched as its sorted entries are', () => {
+  it('is searched as its sorted entries are', async () => {
     const isRequested = fc
       .tuple(aBlock, fc.boolean(), aVersion)
       .map(([block, hasPrefix, { key, revision }]) => ({
         block,
         wanted: { key: hasPrefix ? prefixed(block.prefix, key) : key, revision },
       }));
-    fc.assert(
+    await fc.assert(
       fc.property(isRequested, ({ block, wanted }) => {
         const { sorted, data, start, end } = written(block);
         const behind = sorted.findIndex((version) => order(version, wanted) >= 0);

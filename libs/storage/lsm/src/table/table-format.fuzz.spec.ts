@@ -1,6 +1,6 @@
 import { pureKernels, utf8 } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import {
   decodeFooter,
@@ -46,9 +46,9 @@ function almost(right: Uint8Array): fc.Arbitrary<Uint8Array> {
 }
 
 describe('whatever the bytes are, without throwing', () => {
-  it('properties are decoded whole or refused', () => {
+  it('properties are decoded whole or refused', async () => {
     expect(decodeProperties(properties, 1_000)).toMatchObject({ entries: 5, fileBytes: 1_000 });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.oneof(someBytes, almost(properties)), (bytes) => {
         const info = decodeProperties(bytes, 1_000);
         if (info === undefined) return;
@@ -60,14 +60,14 @@ describe('whatever the bytes are, without throwing', () => {
     );
   });
 
-  it('a footer is refused unless it is the one that was written', () => {
+  it('a footer is refused unless it is the one that was written', async () => {
     // Each section has a trailer of five bytes. The last one ends where the footer begins.
     const filter = { offset: 10, length: 20 };
     const index = { offset: 35, length: 20 };
     const ending = { offset: 60, length: 435 };
     const footer = encodeFooter({ binding: 7, filter, index, properties: ending }, pureKernels, 500);
     expect(decodeFooter(footer, pureKernels, 500, 7)).toMatchObject({ binding: 7 });
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.oneof(fc.uint8Array({ minLength: FOOTER_BYTES, maxLength: FOOTER_BYTES }), almost(footer)),
         (bytes) => {
@@ -82,8 +82,8 @@ describe('whatever the bytes are, without throwing', () => {
     expect(typeof decodeFooter(footer, pureKernels, 500, 8)).toBe('string');
   });
 
-  it('an index points into the data or is rejected', () => {
-    fc.assert(
+  it('an index points into the data or is rejected', async () => {
+    await fc.assert(
       fc.property(someBytes, fc.nat(10_000), (bytes, dataBytes) => {
         const index = TableIndex.decode(bytes, dataBytes);
         if (index === undefined) return;
@@ -96,9 +96,9 @@ describe('whatever the bytes are, without throwing', () => {
     );
   });
 
-  it('a filter of a valid length returns a result, and a written one contains its keys', () => {
+  it('a filter of a valid length returns a result, and a written one contains its keys', async () => {
     const aHash = fc.nat(2 ** 32 - 1);
-    fc.assert(
+    await fc.assert(
       fc.property(someBytes, aHash, (bytes, hash) => {
         if (!isBloomLength(bytes.length)) return;
         expect(typeof bloomMayHold(bytes, 0, bytes.length, hash)).toBe('boolean');
@@ -111,7 +111,7 @@ describe('whatever the bytes are, without throwing', () => {
       }),
       RUNS,
     );
-    fc.assert(
+    await fc.assert(
       fc.property(
         fc.array(aHash, { minLength: 1, maxLength: 50 }),
         fc.integer({ min: 1, max: 20 }),
@@ -125,8 +125,8 @@ describe('whatever the bytes are, without throwing', () => {
     );
   });
 
-  it('a varint ends', () => {
-    fc.assert(
+  it('a varint ends', async () => {
+    await fc.assert(
       fc.property(someBytes, (bytes) => {
         const reader = new VarintReader(bytes);
         for (let i = 0; i <= bytes.length && reader.offset < bytes.length; i++) {

@@ -1,6 +1,6 @@
 import { type DiskFile, pureKernels, storeU32, utf8 } from '@holdfast/io';
 import { SimDisk } from '@holdfast/sim';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { beforeAll, describe, expect, it } from 'vitest';
 import { BlockCache } from '../../src/cache/block-cache.ts';
 import { CorruptionError } from '../../src/errors.ts';
@@ -94,10 +94,10 @@ function surrounded(block: Uint8Array): {
 }
 
 describe('a block that was not written by the writer', () => {
-  it('is refused, or every walk and search of it ends and stays inside', () => {
+  it('is refused, or every walk and search of it ends and stays inside', async () => {
     expect(isBlock(right, 0, right.length)).toBe(true);
     let accepted = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(aBlock, aKey, fc.integer({ min: 0, max: 12 }), (block, key, revision) => {
         const { data, start, end } = surrounded(block);
         if (!isBlock(data, start, end)) return;
@@ -183,7 +183,7 @@ describe('a table that holds one', () => {
     await first.close();
     let refused = 0;
     await fc.assert(
-      fc.asyncProperty(
+      fc.property(
         fc.nat(places.length - 1),
         fc.array(fc.tuple(fc.nat(10_000), aByte), { minLength: 1, maxLength: 4 }),
         async (block, changes) => {

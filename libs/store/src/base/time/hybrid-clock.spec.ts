@@ -6,13 +6,13 @@ import { REVISION_EPOCH_MS, revisionOfWallMs, wallMsOfRevision } from '@holdfast
 const clockAt = (nowMs: () => number): HybridClock => new HybridClock({ nowMs, observe: () => undefined });
 
 describe('HybridClock', () => {
-  it('gives strictly growing revisions whatever the wall clock does and whatever it observes', () => {
+  it('gives strictly growing revisions whatever the wall clock does and whatever it observes', async () => {
     const step = fc.record({
       wallMs: fc.integer({ min: REVISION_EPOCH_MS - 1e6, max: REVISION_EPOCH_MS + 1e12 }),
       observed: fc.integer({ min: 0, max: 2 ** 51 }),
       count: fc.integer({ min: 1, max: 4094 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 50 }), (steps) => {
         let wall = 0;
         const clock = clockAt(() => wall);
@@ -38,9 +38,9 @@ describe('HybridClock', () => {
     expect(wallMsOfRevision(clock.stamp(1))).toBe(now);
   });
 
-  it('gives restored rows a revision that the writes of another node skip', () => {
+  it('gives restored rows a revision that the writes of another node skip', async () => {
     const count = fc.oneof(fc.constantFrom(1, 2, 4093, 4094), fc.integer({ min: 1, max: 4094 }));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(count), (counts) => {
         const [restoring, writing] = [clockAt(() => 0), clockAt(() => 0)];
         const restored = Array.from({ length: counts.length + 1 }, () => restoring.stamp(2, true)).flatMap(

@@ -1,6 +1,6 @@
 import { nodeId } from '@holdfast/io';
 import { changeConfiguration, type ConfState, createConfState, isJoint, LEAVE_JOINT } from '@holdfast/raft';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nextConfChange } from './next-change.ts';
 import { isSettled } from '../../range/state/conf-state.ts';
@@ -68,12 +68,12 @@ describe('nextConfChange', () => {
     expect(nextConfChange(createConfState(nodes(1, 2)), nodes(1, 2), everybody)).toBeUndefined();
   });
 
-  it('reaches every wanted configuration from every other within a few changes', () => {
+  it('reaches every wanted configuration from every other within a few changes', async () => {
     const ids = fc.uniqueArray(fc.constantFrom(...nodes(1, 2, 3, 4, 5, 6, 7)), {
       minLength: 1,
       maxLength: 7,
     });
-    fc.assert(
+    await fc.assert(
       fc.property(ids, fc.array(ids, { minLength: 1, maxLength: 4 }), (start, goals) => {
         let conf: ConfState = createConfState(start);
         for (const goal of goals) {

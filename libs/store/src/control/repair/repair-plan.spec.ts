@@ -1,5 +1,5 @@
 import { type KeyInterval, nodeId, overlaps, utf8 } from '@holdfast/io';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { nextRepairStep, REPAIR_RETRY_TICKS } from './repair-plan.ts';
 import { unclaimed } from '../../base/key-spans.ts';
@@ -38,8 +38,8 @@ function at(position: number): Uint8Array {
 }
 
 describe('keys of a span that no range claims', () => {
-  it('are those in the span and in none of the ranges, key by key', () => {
-    fc.assert(
+  it('are those in the span and in none of the ranges, key by key', async () => {
+    await fc.assert(
       fc.property(fc.array(span, { maxLength: 3 }), fc.array(span, { maxLength: 4 }), (spans, held) => {
         const left = unclaimed(spans, held);
         for (let position = 0; position < 26; position++) {

@@ -25,8 +25,8 @@ const mutation = fc.record({
 });
 
 describe('command', () => {
-  it('reads back every op that was added', () => {
-    fc.assert(
+  it('reads back every op that was added', async () => {
+    await fc.assert(
       fc.property(
         fc.array(mutation, { minLength: 1, maxLength: 40 }),
         fc.integer({ min: 0, max: 2 ** 50 }),

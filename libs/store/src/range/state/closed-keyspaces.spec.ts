@@ -2,8 +2,8 @@ import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 import { ClosedKeyspaces } from './closed-keyspaces.ts';
 
-it('holds what a set holds, in any order, and after it was written down', () => {
-  fc.assert(
+it('holds what a set holds, in any order, and after it was written down', async () => {
+  await fc.assert(
     fc.property(fc.uniqueArray(fc.integer({ min: 2, max: 40 })), (ids) => {
       let closed = ClosedKeyspaces.NONE;
       const model = new Set<number>();

@@ -13,8 +13,8 @@ const step = fc.oneof(
 );
 
 describe('IntervalIndex', () => {
-  it('finds the same intervals as a linear search', () => {
-    fc.assert(
+  it('finds the same intervals as a linear search', async () => {
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
         const index = new IntervalIndex<KeyInterval>();
         const all: KeyInterval[] = [];

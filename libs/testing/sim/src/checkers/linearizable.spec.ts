@@ -216,16 +216,16 @@ function bruteForce(operations: readonly Operation[]): boolean {
 }
 
 describe('checkRegisters on generated histories', () => {
-  it('accepts what a real register did', () => {
-    fc.assert(
+  it('accepts what a real register did', async () => {
+    await fc.assert(
       fc.property(linearizable, (operations) => checkRegisters(operations).verdict === 'ok'),
       { numRuns: scaled(500) },
     );
   });
 
-  it('agrees with brute force on mutated histories', () => {
+  it('agrees with brute force on mutated histories', async () => {
     let violations = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(linearizable, fc.nat(), fc.nat(), (operations, which, value) => {
         const few = operations.slice(0, 8);
         const reads = few.filter(({ call, outcome }) => call.kind === 'get' && outcome === 'ok');

@@ -119,16 +119,16 @@ describe('checkListAppend on generated histories', () => {
     }));
   }
 
-  it('accepts what was executed one by one', () => {
-    fc.assert(
+  it('accepts what was executed one by one', async () => {
+    await fc.assert(
       fc.property(plan, (steps) => checkListAppend(execute(steps)).length === 0),
       { numRuns: 300 },
     );
   });
 
-  it('finds a read that misses the newest of several values', () => {
+  it('finds a read that misses the newest of several values', async () => {
     let broken = 0;
-    fc.assert(
+    await fc.assert(
       fc.property(plan, (steps) => {
         const history = execute(steps.map((step) => ({ ...step, lasts: 0 })));
         for (const one of history) {

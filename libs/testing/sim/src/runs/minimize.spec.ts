@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { minimize } from './minimize.ts';
 
@@ -11,7 +11,7 @@ const needs =
 describe('minimize', () => {
   it('finds exactly what a failure needs, wherever it stands', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.uniqueArray(fc.nat(49), { maxLength: 5 }), async (wanted) => {
+      fc.property(fc.uniqueArray(fc.nat(49), { maxLength: 5 }), async (wanted) => {
         const left = await minimize(numbers(50), needs(...wanted), 10_000);
         expect(new Set(left)).toEqual(new Set(wanted));
         expect(left).toHaveLength(wanted.length);

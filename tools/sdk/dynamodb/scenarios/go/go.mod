@@ -1,5 +1,5 @@
 module scenario
 
-go 1.24
+go 1.27
 
 require github.com/aws/aws-sdk-go-v2/service/dynamodb v1.74.1

@@ -34,13 +34,12 @@ export type FeedEvent<T = unknown> = FeedChange &
 
 /** The body of a listed message. A listing omits the values of a {@link FeedEvent} above 64 KiB; other bodies are complete. */
 export type ListedBody<T> = T extends FeedEvent
-  ?
-      | (T & { readonly values_omitted?: undefined })
-      | (Omit<T, 'old' | 'new'> & {
-          readonly values_omitted: true;
-          readonly old?: undefined;
-          readonly new?: undefined;
-        })
+  ? | (T & { readonly values_omitted?: undefined })
+    | (Omit<T, 'old' | 'new'> & {
+        readonly values_omitted: true;
+        readonly old?: undefined;
+        readonly new?: undefined;
+      })
   : T;
 
 /** The members of every {@link FeedEvent}. */

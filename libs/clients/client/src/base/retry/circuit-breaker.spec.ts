@@ -1,5 +1,5 @@
 import { Prng } from '@holdfast/io';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { CircuitBreaker } from './circuit-breaker.ts';
 
@@ -67,9 +67,9 @@ describe('CircuitBreaker', () => {
     expect(breaker.allow(1)).toBe(true);
   });
 
-  it('never passes two probes within a probe time while it is open', () => {
+  it('never passes two probes within a probe time while it is open', async () => {
     const step = fc.tuple(fc.nat(300), fc.constantFrom('allow', 'fail'));
-    fc.assert(
+    await fc.assert(
       fc.property(fc.array(step, { maxLength: 200 }), (steps) => {
         const breaker = make();
         breaker.failed(0, true);

@@ -1,4 +1,4 @@
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { RetryBudget } from './retry-budget.ts';
 
@@ -32,8 +32,8 @@ describe('RetryBudget', () => {
     }
   });
 
-  it('never lets through more than its capacity and what successes earned', () => {
-    fc.assert(
+  it('never lets through more than its capacity and what successes earned', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.boolean(), { maxLength: 500 }), (events) => {
         const budget = new RetryBudget({ capacity: 10, earnedPerSuccess: 0.1 });
         let successes = 0;

@@ -1,5 +1,5 @@
 import { ERROR_CODES, ERRORS, type Outcome } from '@holdfast/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { chooseRetry, isSafeToResend, type RetryInput } from './retry-policy.ts';
 
@@ -43,7 +43,7 @@ describe('chooseRetry', () => {
     expect(chooseRetry(input(more))).toEqual(choice);
   });
 
-  it('never sends a write again that may have been applied and carries no idempotency key', () => {
+  it('never sends a write again that may have been applied and carries no idempotency key', async () => {
     const any = fc.record({
       code: fc.constantFrom(...ERROR_CODES),
       outcome: fc.constantFrom<Outcome>('applied', 'not_applied', 'unknown'),
@@ -55,7 +55,7 @@ describe('chooseRetry', () => {
       backoffMs: fc.integer({ min: 0, max: 500 }),
       retryAfterMs: fc.integer({ min: 0, max: 5000 }),
     });
-    fc.assert(
+    await fc.assert(
       fc.property(any, (asked) => {
         const choice = chooseRetry(asked);
         if (choice.kind === 'give-up') return;

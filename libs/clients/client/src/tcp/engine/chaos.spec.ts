@@ -1,7 +1,7 @@
 import { Prng, randomChance, randomInteger, utf8 } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
 import { DataResponseBuilder, HoldfastError } from '@holdfast/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FakeCluster } from '../../../testing/fake-cluster.ts';
 import type { FakeRequest } from '../../../testing/fake-node.ts';
@@ -75,7 +75,7 @@ async function runChaos(
 describe('under treacherous nodes', () => {
   it('no write is applied twice, and every reported outcome is true', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.maxSafeNat(), async (seed) => {
+      fc.property(fc.maxSafeNat(), async (seed) => {
         const { told, cluster } = await runChaos(seed);
         const times = new Map<string, number>();
         for (const key of cluster.applied) times.set(key, (times.get(key) ?? 0) + 1);

@@ -1,7 +1,7 @@
 import { Prng, randomChance, randomInteger, utf8 } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
 import { Consistency, HoldfastError } from '@holdfast/wire';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { FakeCluster } from '../../../testing/fake-cluster.ts';
 import { get, put } from '../../../testing/ops.ts';
@@ -12,7 +12,7 @@ const RECOVERY_MS = 1500;
 describe('while nodes die, fall silent and come back', () => {
   it('every call ends by its deadline, and service resumes after the heal', async () => {
     await fc.assert(
-      fc.asyncProperty(fc.maxSafeNat(), async (seed) => {
+      fc.property(fc.maxSafeNat(), async (seed) => {
         const random = new Prng(seed);
         const cluster = await FakeCluster.start(3, ['k5']);
         const client = cluster.client({ random: random.fork() });

@@ -1,5 +1,5 @@
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { type Timed, TimerWheel, WHEEL_STEP_MS } from './timer-wheel.ts';
 
@@ -16,7 +16,7 @@ class Wait implements Timed<Wait> {
 }
 
 describe('TimerWheel', () => {
-  it('gives out what is due, not before and at most a step late', () => {
+  it('gives out what is due, not before and at most a step late', async () => {
     const steps = fc.array(
       fc.oneof(
         fc.record({ add: fc.integer({ min: 0, max: 20_000 }) }),
@@ -25,7 +25,7 @@ describe('TimerWheel', () => {
       ),
       { maxLength: 120 },
     );
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (script) => {
         const wheel = new TimerWheel<Wait>();
         const model = new Map<number, Wait>();

@@ -1,5 +1,5 @@
 import { type NodeId, Prng } from '@holdfast/io';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { LeaderSearch } from './leader-search.ts';
 
@@ -62,8 +62,8 @@ describe('LeaderSearch', () => {
     }
   });
 
-  it('asks every replica in every round, whatever the order of refusals', () => {
-    fc.assert(
+  it('asks every replica in every round, whatever the order of refusals', async () => {
+    await fc.assert(
       fc.property(fc.array(fc.boolean(), { minLength: 30, maxLength: 30 }), (refusals) => {
         const s = search(0, 0);
         let at = 0;

@@ -1,7 +1,7 @@
 import { compareBytes, type KeyspaceId, type NodeId, rangeId, utf8 } from '@holdfast/io';
 import { boundInKeyspace, rangeKey, type RangeEntry } from '@holdfast/transport';
 import { scaled } from '@holdfast/io/test-scale';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { clipScan, RangeMap, withChanges } from './range-map.ts';
 
@@ -40,13 +40,13 @@ const contains = (entry: RangeEntry, id: KeyspaceId, bytes: Uint8Array): boolean
 };
 
 describe('RangeMap.find', () => {
-  it('gives the range that a linear search gives, or a hole', () => {
+  it('gives the range that a linear search gives, or a hole', async () => {
     const bounds = fc.array(
       fc.tuple(keyspace, key).map(([id, bytes]) => rangeKey(id, bytes)),
       { maxLength: 12 },
     );
     const holes = fc.array(fc.boolean(), { maxLength: 13 });
-    fc.assert(
+    await fc.assert(
       fc.property(bounds, holes, keyspace, key, (edges, missing, id, bytes) => {
         const map = mapOf(edges, missing);
         expect(map.find(id, bytes)).toBe(map.ranges.findIndex((entry) => contains(entry, id, bytes)));

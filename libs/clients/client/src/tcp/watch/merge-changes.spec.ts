@@ -36,9 +36,9 @@ describe('mergeChanges', () => {
     });
   });
 
-  it('hands on every change once, in order, and resumes exactly from any of them', () => {
-    fc.assert(
-      fc.property(history, fc.infiniteStream(fc.nat()), (histories, picks) => {
+  it('hands on every change once, in order, and resumes exactly from any of them', async () => {
+    await fc.assert(
+      fc.property(history, fc.iterator(fc.nat(), { minLength: Infinity }), (histories, picks) => {
         const sorted = histories.map((list) => list.toSorted((a, b) => a.revision - b.revision));
         const parts = sorted.map((): Part => ({ queue: [], progress: 1 }));
         const left = sorted.map((list) => [...list]);

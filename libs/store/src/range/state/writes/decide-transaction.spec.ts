@@ -94,7 +94,7 @@ const steps = fc.array(
   { minLength: 1, maxLength: 15 },
 );
 
-it('changes the state in the same way with and without a waiting caller', () => {
+it('changes the state in the same way with and without a waiting caller', async () => {
   const state = new State({
     counter: encodeCounter(5, 0),
     text: encodeStoredValue(EMPTY_BYTES, utf8('text'), 0),
@@ -109,7 +109,7 @@ it('changes the state in the same way with and without a waiting caller', () => 
     [put, one(MutationKind.increment, 'text')],
     [put, ...Array.from({ length: 8 }, () => one(MutationKind.get, 'large'))],
   ];
-  fc.assert(
+  await fc.assert(
     fc.property(steps, (list) => {
       const unit = unitOf(list.map(({ kind, key, delta, value }) => step(kind, key, { delta, value })));
       const [leader, follower] = [state.decide(unit, true), state.decide(unit, false)];

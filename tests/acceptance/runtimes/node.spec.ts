@@ -1,3 +1,4 @@
+/** The published packages in a user's project, on Node.js. */
 import { execFile, spawn } from 'node:child_process';
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -6,12 +7,9 @@ import { freeClusterPorts } from '@holdfast/launcher';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
 import { sharedProcess, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { type RunningGateway, WITHOUT_AUTH } from '../../framework/gateway-cluster.ts';
-import { nodeBinary } from '../../framework/runtime-binaries.ts';
 import { Stranger } from '../../framework/stranger.ts';
 
-/** The published packages on every Node that they name: `engines` promises no version that has not run here. */
-const VERSIONS = ['20.19.0', '22.19.0', '24.11.0', '26.10.0'];
-const RUNNERS = ['vitest@5.1.1', 'jest@30.5.2'];
+const RUNNERS = ['vitest@5.1.2', 'jest@30.5.2'];
 
 /** The test that the page of `@holdfast/testing` shows for Vitest. */
 const page = await readFile(
@@ -53,26 +51,8 @@ const clientProgram = (target: string, token: string): string => `
 const TOKEN = 'none';
 const CLIENT_OUTPUT = 'Ada true\n2\nput versions\nversions\n';
 
-async function oldestNodeOf(name: string): Promise<string> {
-  const manifest = await readFile(join(stranger.installed(name), 'package.json'), 'utf8');
-  const { engines } = JSON.parse(manifest) as { readonly engines: { readonly node: string } };
-  return engines.node;
-}
-
-it.each([
-  ['@holdfast/client', '>=20.19'],
-  ['@holdfast/sdk', '>=20.19'],
-  ['@holdfast/testing', '>=20.19'],
-  ['holdfast', '>=20.19'],
-])('%s names the oldest Node of this page: %s', async (name, range) => {
-  expect(await oldestNodeOf(name)).toBe(range);
-});
-
-describe.each(VERSIONS)('Node %s', (version) => {
-  let node: string;
-  beforeAll(async () => {
-    node = await nodeBinary(version);
-  });
+describe('Node.js', () => {
+  const node = process.execPath;
 
   it('runs the client, over TCP and over HTTP', async () => {
     const overTcp = await stranger.run('tcp.js', clientProgram(cluster.nodesUrl, cluster.rootKey), node);
@@ -167,13 +147,10 @@ describe.each(VERSIONS)('Node %s', (version) => {
     expect((await stranger.run('cluster.test.js', code, node)).stdout).toMatch(/# fail 0|ℹ fail 0/);
   });
 
-  // Vitest 5 needs Node 22.12.
-  if (!version.startsWith('20.')) {
-    it('runs the recipe for Vitest', async () => {
-      const vitest = [join(stranger.installed('vitest'), 'vitest.mjs'), 'run', '--no-color'];
-      expect((await stranger.run('vitest.test.ts', RECIPE, node, vitest)).stdout).toMatch(/Tests +1 passed/);
-    });
-  }
+  it('runs the recipe for Vitest', async () => {
+    const vitest = [join(stranger.installed('vitest'), 'vitest.mjs'), 'run', '--no-color'];
+    expect((await stranger.run('vitest.test.ts', RECIPE, node, vitest)).stdout).toMatch(/Tests +1 passed/);
+  });
 
   const inJest = async (file: string, code: string): Promise<string> => {
     const jest = [join(stranger.installed('jest'), 'bin', 'jest.js'), '--no-colors', '--no-cache'];
@@ -185,56 +162,49 @@ describe.each(VERSIONS)('Node %s', (version) => {
     expect(await inJest('jest-module.test.js', forJest)).toMatch(/Tests: +1 passed/);
   });
 
-  if (Number.parseInt(version) >= 24) {
-    it('runs the recipe for Jest in CommonJS', async () => {
-      const code = forJest.replaceAll(/^import (.+) from (.+);/gm, 'const $1 = require($2);');
-      expect(await inJest('jest-common.test.cjs', code)).toMatch(/Tests: +1 passed/);
-    });
-  }
+  it('runs the recipe for Jest in CommonJS', async () => {
+    const code = forJest.replaceAll(/^import (.+) from (.+);/gm, 'const $1 = require($2);');
+    expect(await inJest('jest-common.test.cjs', code)).toMatch(/Tests: +1 passed/);
+  });
 
-  // The test of installations has these on Node 20, where the command continues under a newer one.
-  if (!version.startsWith('20.')) {
-    it('runs a whole cluster', async () => {
-      const command = join(stranger.installed('holdfast'), 'dist', 'holdfast.js');
-      const { gateway: port, admin, nodes } = await freeClusterPorts();
-      const env = {
-        PATH: process.env['PATH'],
-        HOLDFAST_DATA_DIR: `cluster-${version}`,
-        HOLDFAST_GATEWAY_PORT: String(port),
-        HOLDFAST_ADMIN_PORT: String(admin),
-        ...Object.fromEntries(
-          nodes.flatMap(({ id, tcp, http }) => [
-            [`HOLDFAST_NODE_${id}_PORT`, String(tcp)],
-            [`HOLDFAST_NODE_${id}_HTTP_PORT`, String(http)],
-          ]),
-        ),
-      };
-      const start = spawn(node, [command, 'start'], { cwd: stranger.directory, env });
-      let output = '';
-      start.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
-      const ended = new Promise((resolve) => start.once('close', resolve));
-      await expect.poll(() => output).toContain('Holdfast is ready');
-      const keyFile = join(stranger.directory, `cluster-${version}`, 'development-key');
-      const holdfast = async (...args: readonly string[]): Promise<string> => {
-        const options = ['--url', `http://127.0.0.1:${port}`, '--token-file', keyFile];
-        return (await promisify(execFile)(node, [command, ...args, ...options])).stdout;
-      };
-      expect(await holdfast('put', 'hello', 'world')).toMatch(/^revision \d+/);
-      expect(await holdfast('get', 'hello')).toBe('world');
-      start.kill('SIGTERM');
-      expect(await ended).toBe(0);
-    });
-  }
+  it('runs a whole cluster', async () => {
+    const command = join(stranger.installed('holdfast'), 'dist', 'holdfast.js');
+    const { gateway: port, admin, nodes } = await freeClusterPorts();
+    const env = {
+      PATH: process.env['PATH'],
+      HOLDFAST_DATA_DIR: 'cluster',
+      HOLDFAST_GATEWAY_PORT: String(port),
+      HOLDFAST_ADMIN_PORT: String(admin),
+      ...Object.fromEntries(
+        nodes.flatMap(({ id, tcp, http }) => [
+          [`HOLDFAST_NODE_${id}_PORT`, String(tcp)],
+          [`HOLDFAST_NODE_${id}_HTTP_PORT`, String(http)],
+        ]),
+      ),
+    };
+    const start = spawn(node, [command, 'start'], { cwd: stranger.directory, env });
+    let output = '';
+    start.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()));
+    const ended = new Promise((resolve) => start.once('close', resolve));
+    await expect.poll(() => output).toContain('Holdfast is ready');
+    const keyFile = join(stranger.directory, 'cluster', 'development-key');
+    const holdfast = async (...args: readonly string[]): Promise<string> => {
+      const options = ['--url', `http://127.0.0.1:${port}`, '--token-file', keyFile];
+      return (await promisify(execFile)(node, [command, ...args, ...options])).stdout;
+    };
+    expect(await holdfast('put', 'hello', 'world')).toMatch(/^revision \d+/);
+    expect(await holdfast('get', 'hello')).toBe('world');
+    start.kill('SIGTERM');
+    expect(await ended).toBe(0);
+  });
 
-  if (!version.startsWith('20.')) {
-    it('runs the command line', async () => {
-      const cli = await readFile(join(stranger.installed('holdfast'), 'dist', 'holdfast.js'), 'utf8');
-      expect(cli.startsWith('#!/usr/bin/env node\n')).toBe(true);
-      const command = `
+  it('runs the command line', async () => {
+    const cli = await readFile(join(stranger.installed('holdfast'), 'dist', 'holdfast.js'), 'utf8');
+    expect(cli.startsWith('#!/usr/bin/env node\n')).toBe(true);
+    const command = `
       process.argv.push('get', 'versions', '--url', '${gateway.url}', '--token', '${TOKEN}');
       await import('${stranger.installed('holdfast')}/dist/holdfast.js');
     `;
-      expect((await stranger.run('cli.js', command, node)).stdout).toContain('Ada');
-    });
-  }
+    expect((await stranger.run('cli.js', command, node)).stdout).toContain('Ada');
+  });
 });

@@ -9,7 +9,7 @@ from os import environ
 from typing import Any, Literal
 
 import pytest
-from pydantic import AliasChoices, BaseModel, Field, model_validator
+from pydantic import AliasChoices, BaseModel, Field, OnErrorOmit, model_validator
 from support import PATIENCE_MS
 from typing_extensions import TypedDict
 
@@ -140,9 +140,9 @@ def test_a_new_element_in_the_place_of_one_with_them_is_refused(plain: Keyspace[
     orders = plain.with_model(Order)
     order = Order.model_validate(STORED)
     order.lines[0] = Line(sku="other")
-    with pytest.raises(HoldfastError, match="would erase"):
+    with pytest.raises(HoldfastError, match="could erase"):
         orders.set("k", order)
-    with pytest.raises(HoldfastError, match="would erase"):
+    with pytest.raises(HoldfastError, match="could erase"):
         orders.update("k", {"lines": order.lines})
     assert read(plain) == STORED
 
@@ -164,7 +164,7 @@ def test_they_reach_another_keyspace_only_through_the_same_model(db: Client, pla
     assert read(other) == STORED
 
 
-def test_newer_stored_ones_replace_those_that_were_read(plain: Keyspace[Any]) -> None:
+def test_those_that_were_read_do_not_replace_newer_ones(plain: Keyspace[Any]) -> None:
     orders = plain.with_model(Order)
     order = read(orders)
     lines = [{"sku": "a", "tax": {"rate": None}}, {"sku": "b"}, {"sku": "c", "tax": 0.19}]
@@ -176,8 +176,9 @@ def test_newer_stored_ones_replace_those_that_were_read(plain: Keyspace[Any]) ->
     ]
     for write in writes:
         plain.set("k", newer)
-        write()
-        assert read(plain) == newer | {"stock": 1}
+        with pytest.raises(HoldfastError, match="Read the value again"):
+            write()
+        assert read(plain) == newer
 
 
 class Transfer(BaseModel):
@@ -215,7 +216,7 @@ def test_they_belong_to_an_alternative(
 def test_a_write_is_refused_if_the_alternative_is_in_doubt(plain: Keyspace[Any]) -> None:
     model: Any = Card | dict[str, str]
     plain.set("k", HELD)
-    with pytest.raises(HoldfastError, match="several alternatives"):
+    with pytest.raises(HoldfastError, match="/holder"):
         plain.with_model(model).set("k", Card(kind="card"))
     assert read(plain) == HELD
 
@@ -264,7 +265,98 @@ class Renamed(BaseModel):
 def test_a_member_that_the_model_converts_is_dropped(plain: Keyspace[Any]) -> None:
     plain.set("k", {"cents": 1, "title": "old", "other": True})
     rows = plain.with_model(Renamed)
-    with pytest.raises(HoldfastError, match="would erase"):
+    with pytest.raises(HoldfastError, match="could erase"):
         rows.set("k", Renamed(count=1, name="new"))
     rows.set("k", read(rows).model_copy(update={"name": "new"}))
     assert read(plain) == {"count": 1, "name": "new", "other": True}
+
+
+class Item(BaseModel, frozen=True):
+    n: int
+
+
+class Board(BaseModel, populate_by_name=True):
+    total: int = Field(0, validation_alias=AliasChoices("total", "sum"))
+    by_name: dict[str, Item] = Field({}, alias="byName")
+    first: Item | None = None
+    second: Item | None = None
+    todo: list[Item] = []
+    unique: set[Item] = set()
+    valid: list[OnErrorOmit[Item]] = []
+    valid_by_name: dict[str, OnErrorOmit[Item]] = {}
+
+
+EMPTY = Board.model_validate({}).model_dump(mode="json", by_alias=True)
+A, B, X1, X2 = {"n": 1, "x": 1}, {"n": 2, "x": 2}, {"n": 0, "x": 1}, {"n": 0, "x": 2}
+
+
+@pytest.mark.parametrize(
+    ("stored", "change", "result"),
+    [
+        ({"todo": [X1, X2]}, lambda b: {"todo": b.todo[1:]}, {"todo": [X2]}),
+        ({"todo": [X1, X2]}, lambda b: {"todo": b.todo[::-1]}, {"todo": [X2, X1]}),
+        ({"first": A}, lambda b: {"first": None, "second": b.first}, {"second": A}),
+        ({"byName": {"a": A}}, lambda b: {"by_name": {"b": b.by_name["a"]}}, {"byName": {"b": A}}),
+        ({"first": A, "second": B}, lambda b: {"first": b.second, "second": b.first}, None),
+        ({"unique": [X1, X2]}, lambda b: {"total": 1}, None),
+        ({"unique": [A]}, lambda b: {"unique": {Item(n=7)}}, None),
+    ],
+)
+def test_they_move_only_with_the_objects_that_were_read(
+    plain: Keyspace[Any], stored: Any, change: Callable[[Board], dict[str, Any]], result: Any
+) -> None:
+    boards = plain.with_model(Board)
+    plain.set("k", stored)
+    board = read(boards)
+    rebuilt = Board.model_validate_json(board.model_dump_json())
+    for each in [rebuilt] if result else [rebuilt, board]:
+        with pytest.raises(HoldfastError, match="erase"):
+            boards.set("k", each.model_copy(update=change(each)))
+        with pytest.raises(HoldfastError, match="erase"):
+            boards.update("k", {"unique": each.unique} | change(each))
+    assert read(plain) == stored
+    if result:
+        copied = board.model_copy(deep=True)
+        boards.set("k", copied.model_copy(update=change(copied)))
+        assert read(plain) == EMPTY | result
+
+
+def test_the_elements_of_a_set_keep_them(plain: Keyspace[Any]) -> None:
+    boards = plain.with_model(Board)
+    plain.set("k", {"unique": [B, A]})
+    board = read(boards)
+    board.unique.add(Item(n=3))
+    boards.set("k", board)
+    assert sorted(read(plain)["unique"], key=lambda item: item["n"]) == [A, B, {"n": 3}]
+
+
+def test_a_row_does_not_get_those_of_another(plain: Keyspace[Any]) -> None:
+    boards = plain.with_model(Board)
+    plain.set_many({"k": {"total": 1, "x": 1}, "other": {"total": 2, "x": 2}})
+    with pytest.raises(HoldfastError, match="/x"):
+        boards.set("other", read(boards).model_copy())
+
+
+@pytest.mark.parametrize("stored", [{"valid": [A, {"n": "?"}]}, {"valid_by_name": {"a": {"n": "?"}}}])
+def test_a_value_with_omitted_elements_is_not_written_back(plain: Keyspace[Any], stored: Any) -> None:
+    boards = plain.with_model(Board)
+    plain.set("k", stored)
+    for board in (read(boards), read(boards).model_copy(deep=True)):
+        with pytest.raises(HoldfastError, match="elements of /valid"):
+            boards.set("k", board)
+    boards.update("k", {"first": None})
+    assert read(plain) == stored | {"first": None}
+
+
+def test_another_name_of_a_field_is_unknown_unless_it_was_read(plain: Keyspace[Any]) -> None:
+    boards = plain.with_model(Board)
+    stored = EMPTY | {"total": 1, "sum": 7, "by_name": "other"}
+    writes: list[Callable[[], object]] = [
+        lambda: boards.set("k", read(boards).model_copy(update={"total": 2})),
+        lambda: boards.set("k", Board.model_validate({"total": 2})),
+        lambda: boards.update("k", {"total": 2, "by_name": {}}),
+    ]
+    for write in writes:
+        plain.set("k", stored)
+        write()
+        assert read(plain) == stored | {"total": 2}

@@ -35,13 +35,22 @@ const CHANGES: Readonly<Record<string, (order: Order) => Order>> = {
   removeNote: ({ note: _note, ...order }) => order,
   changePay: (order) => ({ ...order, pay: { ...order.pay, n: 1 } }),
   switchPay: (order) => ({ ...order, pay: { kind: 'bank', n: 2 } }),
-  removeEntry: (order) => ({ ...order, byName: { b: order.byName.b } }),
-  removeHolder: (order) => ({
-    ...order,
-    byName: { ...order.byName, b: { ...order.byName.b, holder: undefined } as Pay },
-  }),
+  removeEntry: ({ byName: { a: _a, ...byName }, ...order }) => ({ ...order, byName }),
+  removeHolder: (order) =>
+    order.byName.b === undefined
+      ? order
+      : { ...order, byName: { ...order.byName, b: { ...order.byName.b, holder: undefined } as Pay } },
   reverseLines: (order) => ({ ...order, lines: order.lines.toReversed() }),
   removeLine: (order) => ({ ...order, lines: order.lines.slice(1) }),
+  renameEntry: ({ byName: { b, ...others }, ...order }) => ({
+    ...order,
+    byName: { ...others, ...(b && { c: b }) },
+  }),
+  moveLinePay: (order) => ({
+    ...order,
+    byName: { ...order.byName, d: order.lines[0].pay },
+    lines: order.lines.slice(1),
+  }),
   addLine: (order) => ({ ...order, lines: [...order.lines, { id: 9, n: 0, pay: { kind: 'card', n: 0 } }] }),
   changeLine: (order) => ({
     ...order,
@@ -65,7 +74,7 @@ let cluster: InProcessCluster;
 beforeAll(async () => void (cluster = await InProcessCluster.start()));
 afterAll(() => cluster[Symbol.asyncDispose]());
 
-it('changes what the model knows and nothing else, or refuses a changed element', async () => {
+it('changes what the model knows and nothing else, or refuses the write', async () => {
   await using db = await cluster.connect(WAYS[0]);
   const [plain, orders] = [db.keyspace('default'), db.keyspace('default', model(Order))];
   const run = async (seed: number): Promise<void> => {
@@ -86,9 +95,10 @@ it('changes what the model knows and nothing else, or refuses a changed element'
       orders.set(key, change(isCarried ? read : structuredClone(read))),
     ]);
 
-    const replaces = names.includes('removeLine') && names.includes('addLine');
-    const mayFail = replaces || (isEdited && (isOutdated || !isCarried));
-    const context = JSON.stringify({ seed, names, isCarried, isOutdated });
+    const removes = names.some((name) => /^(remove(Line|Entry)|move|switch)/.test(name));
+    const mayFail =
+      isOutdated || !isCarried || (removes && names.length > 1) || names.includes('removeHolder');
+    const context = JSON.stringify({ seed, names, isCarried, isOutdated, outcome });
     if (outcome.status === 'rejected')
       expect([mayFail, outcome.reason.code], context).toEqual([true, 'HF_PATCH_FAILED']);
     expect((await plain.get(key))?.value, context).toEqual(

@@ -136,7 +136,7 @@ async function evolve(seed: number): Promise<void> {
   const createDocument = (fields: Fields): Document => mapFields(fields, (field) => createValue(field, pick));
   const writer = new Prng(seed + 1);
   const choose: typeof pick = (choices) => choices[randomInteger(writer, 0, choices.length - 1)];
-  /** Replaces or updates a row. The only permitted refusal is that of new elements which would erase the fields of the other version. */
+  /** Replaces or updates a row. The only permitted refusal is that of new inner objects which could erase the fields of the other version. */
   const write = async (fields: Fields): Promise<void> => {
     const [key, field] = [`row-${randomInteger(writer, 1, ROWS)}`, choose(Object.keys(fields))];
     const document = mapFields(fields, (one) => createValue(one, choose));
@@ -145,7 +145,7 @@ async function evolve(seed: number): Promise<void> {
       ? open(fields).set(key, document)
       : open(fields).update(key, { [field]: document[field] });
     await written.catch((error: Error) => {
-      if (!error.message.includes('would erase data: it changes or replaces an element')) throw error;
+      if (!/could erase or misplace \/[^,]*\//.test(error.message)) throw error;
     });
   };
   const whileWriting = async (fields: Fields, work: Promise<unknown>): Promise<void> => {

@@ -131,9 +131,9 @@ describe.each(WAYS)('a value that has not come from the model, over %s', (way) =
 
   it('removes what the model knows, and pairs the elements that are unchanged', async () => {
     await db.keyspace('default').set('paired', { ...STORED, note: 'known' });
-    await rows().set('paired', { ...SOLD, lines: [{ sku: 'c' }, { sku: 'e' }, { sku: 'a' }], byName: {} });
+    await rows().set('paired', { ...SOLD, lines: [{ sku: 'c' }, { sku: 'e' }, { sku: 'a' }] });
     const lines = [STORED.lines[2], { sku: 'e' }, STORED.lines[0]];
-    expect(await readStored('paired')).toEqual({ ...STORED, stock: 1, lines, byName: {} });
+    expect(await readStored('paired')).toEqual({ ...STORED, stock: 1, lines });
   });
 
   it('is refused if it changes an element with such members', async () => {
@@ -278,9 +278,12 @@ it('keeps them in a value that it has read as one of several possible alternativ
   expect(await readStored('undecided')).toEqual({ a: 2, x: 1 });
 });
 
-it('drops them from a copy that becomes another alternative', async () => {
+it('does not let them pass to another alternative', async () => {
   const read = await storeAndRead('switched');
-  await orders().set('switched', { ...read, pay: { ...read.pay, kind: 'bank' } });
+  await expect(orders().set('switched', { ...read, pay: { ...read.pay, kind: 'bank' } })).rejects.toThrow(
+    '/pay/last4',
+  );
+  await orders().set('switched', { ...read, pay: { kind: 'bank' } });
   expect(await readStored('switched')).toEqual({ ...STORED, pay: { kind: 'bank' } });
 });
 
@@ -296,54 +299,13 @@ describe('after a newer version has changed them', () => {
     ['set', (key, read) => orders().set(key, sell(read))],
     ['a handle without the model', (key, read) => db.keyspace('default').set(key, sell(read))],
     ['update', (key, { address, lines }) => orders().update(key, { stock: 1, address, lines })],
-  ])('keeps the stored ones: %s', async ([key, write]) => {
+  ])('refuses the outdated value: %s', async ([key, write]) => {
     const read = await storeAndRead(key);
     await db.keyspace('default').set(key, NEWER);
-    await write(key, read);
+    await expect(write(key, read)).rejects.toThrow('Read the value again');
+    await write(key, (await orders().get(key))!.value);
     expect(await readStored(key)).toEqual({ ...NEWER, stock: 1 });
   });
-
-  it('refuses to change their element', async () => {
-    const read = await storeAndRead('stale');
-    await db.keyspace('default').set('stale', NEWER);
-    const lines = read.lines.with(0, { ...read.lines[0], sku: 'z' });
-    await expect(orders().set('stale', { ...read, lines })).rejects.toThrow('Read the value again');
-  });
-
-  it('keeps those that have changed places between elements', async () => {
-    const rows = db.keyspace('default', model(z.array(z.object({ n: z.int() }))));
-    const withMain = (main: number): unknown => [1, 2].map((n) => ({ n, isMain: n === main }));
-    await db.keyspace('default').set('swapped', withMain(1));
-    const read = (await rows.get('swapped'))!.value;
-    await db.keyspace('default').set('swapped', withMain(2));
-    await rows.set('swapped', read);
-    expect(await readStored('swapped')).toEqual(withMain(2));
-  });
-});
-
-it('keeps them with elements that take the known values of each other', async () => {
-  const read = await storeAndRead('renumbered');
-  const [a, , c] = read.lines;
-  await orders().set('renumbered', {
-    ...read,
-    lines: [
-      { ...c, sku: 'a' },
-      { ...a, sku: 'c' },
-    ],
-  });
-  const lines = [
-    { sku: 'a', tax: { rate: null } },
-    { sku: 'c', tax: 1 },
-  ];
-  expect(await readStored('renumbered')).toEqual({ ...STORED, lines });
-});
-
-it('moves them with an object that replaces another one', async () => {
-  const rows = db.keyspace('default', model(z.record(z.string(), z.object({}))));
-  await db.keyspace('default').set('exchanged', { a: { x: 1 }, b: { x: 2 } });
-  const { a, b } = (await rows.get('exchanged'))!.value;
-  await rows.set('exchanged', { a: b, b: a });
-  expect(await readStored('exchanged')).toEqual({ a: { x: 2 }, b: { x: 1 } });
 });
 
 it('says how to replace an element that has them', async () => {
@@ -385,4 +347,162 @@ it('drops a member that the code of the model converts', async () => {
   await db.keyspace('default').set('converted', { title: 'old', cents: 1 });
   await rows.set('converted', { ...(await rows.get('converted'))!.value, name: 'new' });
   expect(await readStored('converted')).toEqual({ name: 'new', cents: 1 });
+});
+
+const Item = z.object({ n: z.int() });
+const Board = z.object({
+  total: z.int().optional(),
+  first: Item.optional(),
+  second: Item.optional(),
+  todo: z.array(Item).optional(),
+  done: z.array(Item).optional(),
+  byName: z.record(z.string(), Item).optional(),
+  any: z.unknown().optional(),
+});
+type Board = Required<z.output<typeof Board>>;
+/** Like a schema of another library, it does not tell its members. */
+const OpaqueBoard = { '~standard': Board['~standard'] };
+const [X1, X2] = [1, 2].map((x) => ({ n: 0, x }));
+const [A, B] = [1, 2].map((n) => ({ n, x: n }));
+const REFUSAL = { code: 'HF_PATCH_FAILED', outcome: 'not_applied', message: expect.stringMatching(/\/x\b/) };
+
+describe.each([
+  ['zod', Board],
+  ['another library', OpaqueBoard],
+])('with a schema of %s', (_, schema) => {
+  const boards = () => db.keyspace('default', model(schema));
+  async function readBoard(key: string, stored: unknown): Promise<Board> {
+    await db.keyspace('default').set(key, stored);
+    return (await boards().get(key))!.value as Board;
+  }
+
+  describe.each<[string, stored: unknown, (read: Board) => Partial<Board>, result: unknown]>([
+    ['removes one of two equal elements', { todo: [X1, X2] }, (b) => ({ todo: [b.todo[1]] }), { todo: [X2] }],
+    [
+      'reorders equal elements',
+      { todo: [X1, X2] },
+      (b) => ({ todo: b.todo.toReversed() }),
+      { todo: [X2, X1] },
+    ],
+    ['moves an object', { first: A }, (b) => ({ first: undefined, second: b.first }), { second: A }],
+    ['renames an entry', { byName: { a: A } }, (b) => ({ byName: { b: b.byName.a } }), { byName: { b: A } }],
+    [
+      'moves and changes an element',
+      { todo: [A], done: [] },
+      (b) => ({ todo: [], done: [{ ...b.todo[0], n: 7 }] }),
+      { todo: [], done: [{ ...A, n: 7 }] },
+    ],
+    ['swaps two objects', { first: A, second: B }, (b) => ({ first: b.second, second: b.first }), undefined],
+    [
+      'moves an object and fills its place',
+      { first: A },
+      (b) => ({ first: { n: 7 }, second: b.first }),
+      undefined,
+    ],
+  ])('a write that %s', (key, stored, change, result) => {
+    it.runIf(result)('keeps the members of the objects that were read', async () => {
+      const read = await readBoard(key, stored);
+      await boards().set(key, { ...read, ...change(read) });
+      expect(await readStored(key)).toEqual(result);
+    });
+
+    it('is refused if their place is uncertain', async () => {
+      const read = await readBoard(key, stored);
+      for (const copy of [structuredClone(read), ...(result ? [] : [read])])
+        await expect(boards().set(key, { ...copy, ...change(copy) })).rejects.toMatchObject({
+          ...REFUSAL,
+          ...(schema === OpaqueBoard && { message: expect.stringContaining('erase') }),
+        });
+      expect(await readStored(key)).toEqual(stored);
+    });
+  });
+
+  it('swaps two rows only after their deletion', async () => {
+    const [a, b] = [await readBoard('a', { total: 1, x: 1 }), await readBoard('b', { total: 2, x: 2 })];
+    await expect(boards().set('a', { ...b })).rejects.toMatchObject(REFUSAL);
+    await db.transaction((tx) => {
+      for (const [key, value] of Object.entries({ a: b, b: a })) {
+        tx.in(boards()).delete(key);
+        tx.in(boards()).set(key, { ...value });
+      }
+    });
+    expect([await readStored('a'), await readStored('b')]).toEqual([
+      { total: 2, x: 2 },
+      { total: 1, x: 1 },
+    ]);
+  });
+
+  it.for([
+    { todo: [{ ...A, x: 7 }, B] },
+    { todo: [{ n: 1 }, B] },
+    {
+      todo: [
+        { ...A, x: 2 },
+        { ...B, x: 1 },
+      ],
+    },
+  ])('does not write outdated members over %j', async (newer) => {
+    const read = await readBoard('outdated', { todo: [A, B] });
+    await db.keyspace('default').set('outdated', newer);
+    for (const todo of [read.todo, read.todo.with(0, { ...read.todo[0], n: 9 })])
+      await expect(boards().set('outdated', { ...read, todo })).rejects.toMatchObject(REFUSAL);
+    expect(await readStored('outdated')).toEqual(newer);
+  });
+
+  it('removes known members, and unknown ones together with their objects', async () => {
+    const { first: _first, ...read } = await readBoard('removed', { total: 2, first: A, todo: [A, B] });
+    await boards().set('removed', { ...read, total: 1, todo: read.todo.slice(1) });
+    expect(await readStored('removed')).toEqual({ total: 1, todo: [B] });
+    const { total: _total, ...rest } = await readBoard('removed', { total: 1 });
+    await boards().set('removed', rest);
+    expect(await readStored('removed')).toEqual({});
+  });
+});
+
+it('refuses to move an object into a field that would show or refuse its members', async () => {
+  const boards = db.keyspace('default', model(Board));
+  await db.keyspace('default').set('shown', { first: A });
+  const read = (await boards.get('shown'))!.value;
+  for (const { first } of [read, structuredClone(read)])
+    await expect(boards.set('shown', { any: first })).rejects.toThrow(/erase.*\/x/);
+});
+
+it('refuses an update that moves a copy to another field', async () => {
+  const boards = db.keyspace('default', model(Board));
+  await db.keyspace('default').set('updated', { first: A, todo: [B], total: 1 });
+  for (const changes of [
+    { first: null, second: { n: 1 } },
+    { todo: [], done: [{ n: 2 }] },
+  ])
+    await expect(boards.update('updated', changes)).rejects.toMatchObject(REFUSAL);
+  await boards.update('updated', { first: null });
+  expect(await readStored('updated')).toEqual({ todo: [B], total: 1 });
+  await boards.update('updated', { byName: {} });
+  await boards.update('updated', { byName: null });
+  await db.keyspace('default').set('updated', [1]);
+  await expect(boards.update('updated', { todo: [] })).rejects.toMatchObject({ code: 'HF_PATCH_FAILED' });
+});
+
+it('refuses to write back an array of which the model has omitted elements', async () => {
+  const known = z.array(z.int()).transform((all) => all.filter((n) => n < 5));
+  const rows = db.keyspace('default', model(z.object({ known })));
+  await db.keyspace('default').set('omitted', { known: [1, 7] });
+  await expect(rows.set('omitted', { ...(await rows.get('omitted'))!.value })).rejects.toThrow('/known');
+});
+
+it('moves the objects of a recursive model freely if it knows all their members', async () => {
+  const rows = db.keyspace('default', model(z.array(Tree)));
+  await rows.set('tree', [{ left: { left: { left: { note: 'a' } } } }]);
+  await rows.set('tree', [{ note: 'b' }]);
+  await db.keyspace('default').set('tree', [{ left: { left: { left: { x: 1 } } } }]);
+  await expect(rows.set('tree', [{ note: 'b' }])).rejects.toThrow('/0/left/left/left/x');
+});
+
+it.for([{}, { x: 1 }])('changes one of many elements that have the members %j', async (hidden) => {
+  const boards = db.keyspace('default', model(Board));
+  const todo = Array.from({ length: 5000 }, (_, n) => ({ n, ...hidden }));
+  await db.keyspace('default').set('many', { todo, y: 1 });
+  const read = (await boards.get('many'))!.value;
+  await boards.set('many', { ...read, todo: read.todo!.with(0, { ...read.todo![0], n: -1 }) });
+  expect(await readStored('many')).toEqual({ todo: todo.with(0, { n: -1, ...hidden }), y: 1 });
 });

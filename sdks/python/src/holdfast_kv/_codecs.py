@@ -11,7 +11,7 @@ from functools import partial
 from typing import Any, Generic, Self, TypeVar
 
 from ._errors import bad_request, stored_value_error
-from ._known_members import describe_known
+from ._known_members import describe_write
 from ._model_fields import check_model, find_difference
 from ._models import check_instance, dump, load
 from ._unknown_members import Addition, carry_unknown, describe_carried, is_carrier, list_additions
@@ -177,31 +177,31 @@ def encode_value(codec: Codec[T], value: T) -> bytes:
 
 def encode_put(codec: Codec[T], value: T, keyspace: str, options: dict[str, Any]) -> tuple[bytes, bool]:
     """The body of a put, and whether it is a JSON Patch that keeps the members unknown to the model."""
-    data, known, carried = _encode_known(codec, value, keyspace)
+    data, description = _encode_known(codec, value, keyspace)
     if (
-        (known is True and not carried)
+        not description
         or options.get("if_absent")
         or not _JSON_TYPE.match(options.get("content_type", codec.content_type))
     ):
         return data, False
-    rest = _dumps({"known": known, "carried": carried} if carried else {"known": known}).encode()
+    rest = _dumps({"known": True} | description).encode()
     return b'[{"op":"assign","path":"","value":%b,%b]' % (data, rest[1:]), True
 
 
-def _encode_known(codec: Codec[T], value: T, keyspace: str) -> tuple[bytes, Any, dict[str, Any]]:
-    """The value with the unknown members that it carries, and `known` and `carried` of its assignment."""
+def _encode_known(codec: Codec[T], value: T, keyspace: str) -> tuple[bytes, dict[str, Any]]:
+    """The value with the unknown members that it carries, and the further members of its assignment."""
     try:
         data = codec.encode(value)
         if not (isinstance(codec, ModelCodec) or (codec is JSON and is_carrier(value, keyspace))):
-            return data, True, {}
+            return data, {}
         model = codec.model if isinstance(codec, ModelCodec) else type(value)
         document = decode_json(data, keeps_digits=True)
         additions = list_additions(
             value, document, keyspace, model if isinstance(codec, ModelCodec) and keyspace else None
         )
         converted = _add_unknown(model, value, document, additions) if additions else []
-        known = describe_known(model, document, converted)
-        return encode_json(document) if additions else data, known, describe_carried(additions)
+        description = describe_write(model, document, converted) | describe_carried(additions)
+        return encode_json(document) if additions else data, description
     except (TypeError, ValueError) as error:
         raise bad_request(f"the value cannot be written as {codec.content_type}: {error}") from error
 
@@ -224,10 +224,19 @@ def _add_unknown(model: Any, value: Any, document: Any, additions: list[Addition
 
     if try_adding(additions):
         return []
-    paths = dict.fromkeys(addition.path for addition in additions)
-    if len(paths) > _TRIED_MEMBERS_MAX:
+    pointers = dict.fromkeys(addition.pointer for addition in additions)
+    if len(pointers) > _TRIED_MEMBERS_MAX:
         raise ValueError("the model would read it differently with its other stored members; use patch")
-    return [path[-1] for path in paths if not try_adding([each for each in additions if each.path == path])]
+    converted = []
+    for pointer in pointers:
+        if not try_adding(some := [each for each in additions if each.pointer == pointer]):
+            if any(each.has_moved for each in some):
+                raise ValueError(
+                    f"it would erase {pointer}, which the model does not allow in the new place of its "
+                    "object; use patch"
+                )
+            converted.append(some[0].name)
+    return converted
 
 
 def encode_model(model: Any, value: Any) -> bytes:

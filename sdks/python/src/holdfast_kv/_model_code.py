@@ -68,6 +68,21 @@ def _reads_other_fields(model: Any) -> bool:
     return False
 
 
+@lru_cache(maxsize=256)
+def omits_invalid(model: Any) -> bool:
+    """Whether the model has `OnErrorOmit` at any depth."""
+    pending: list[Any] = [model.__pydantic_core_schema__] if is_pydantic(model) else []
+    while pending:
+        match pending.pop():
+            case {"on_error": "omit"}:
+                return True
+            case dict(parts):
+                pending += parts.values()
+            case list(parts) | tuple(parts):
+                pending += parts
+    return False
+
+
 def has_code_around(kind: Any, *, is_before: bool = False) -> bool:
     """Whether one of the wrappers that `list_choices` removes has a validator or a serializer.
 

@@ -18,6 +18,8 @@ class Form:
 
     is_object: bool = False
     fields: dict[str, Any] = field(default_factory=dict)
+    # For a further name of a field, the names that the model prefers.
+    aliases: dict[str, list[str]] = field(default_factory=dict)
     # The values of a dict.
     others: list[Any] = field(default_factory=list)
     items: list[Any] = field(default_factory=list)
@@ -74,8 +76,11 @@ def _describe_fields(model: Any) -> Form:
         form.others = [Any] if model.model_config.get("extra") == "allow" else []
         form.has_code = reads_other_members(model)
         form.prepared = list_prepared_fields(model)
-    for stored, each in list_fields(model).items():
-        form.fields |= dict.fromkeys((stored, *each.other_members), each.kind)
+    fields = list_fields(model)
+    for stored, each in fields.items():
+        names = list(dict.fromkeys([stored, *(name for name in each.other_members if name not in fields)]))
+        form.fields |= dict.fromkeys(names, each.kind)
+        form.aliases |= {name: names[:at] for at, name in enumerate(names) if at > 0}
         if not each.other_members and is_required(model, each):
             form.required.append(stored)
         if stored not in form.prepared and (values := _list_values(each.kind)):

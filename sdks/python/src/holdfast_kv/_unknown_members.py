@@ -1,7 +1,7 @@
 """The members of a stored document that a model does not read, such as the fields of a newer version.
 
-The cluster keeps them by itself, except in an element of a list that has changed. So each object that had
-some carries them, unseen by comparisons and dumps, and a write puts them back.
+The cluster keeps them by itself in an object that stays in its place. So that one can also move, each object
+that had some carries them, unseen by comparisons and dumps, and a write puts them back.
 """
 
 import dataclasses
@@ -10,35 +10,27 @@ from collections.abc import Iterator, Mapping, Set
 from contextlib import suppress
 from typing import Any, NamedTuple, TypeAlias
 
+from ._model_code import omits_invalid
 from ._model_fields import list_fields, list_parts
 from ._models import is_pydantic
 
-Path: TypeAlias = tuple[str, ...]
-# The step into a set, whose elements cannot be paired with those of the stored array.
-_ANY_ELEMENT = "{*}"
-
-
-class _Place(NamedTuple):
-    # With `*` for every index, and with the indexes.
-    path: Path = ()
-    steps: Path = ()
-    # The JSON of the outermost element of a list around it.
-    element: Any = None
+# Names and indexes.
+Path: TypeAlias = tuple[str | int, ...]
 
 
 class Addition(NamedTuple):
     """An unknown member, and the object of a document to which it belongs."""
 
     target: dict[str, Any]
+    path: Path
     name: str
     value: Any
-    # Of the target, and of the object that had the member when it was read.
-    place: _Place
-    origin: _Place
+    # The object was read in another place.
+    has_moved: bool
 
     @property
-    def path(self) -> Path:
-        return (*self.place.path, self.name)
+    def pointer(self) -> str:
+        return _to_pointer((*self.path, self.name))
 
 
 class _Origin(NamedTuple):
@@ -47,7 +39,9 @@ class _Origin(NamedTuple):
     # By `_name_model`.
     model: str
     members: dict[str, Any]
-    place: _Place = _Place()
+    pointer: str = ""
+    # The pointer to a collection of which the model has left out elements. No write can put those back.
+    shortened: str | None = None
     # Only of a whole document: the origins of those objects that cannot carry their own.
     others: tuple[tuple[Any, Any], ...] = ()
 
@@ -66,20 +60,23 @@ class _Attributes(dict[str, Any]):
 
 def carry_unknown(stored: Any, read: Any, keyspace: str | None, model: Any) -> None:
     """Attaches to the result of a model what that has dropped of the stored document."""
-    found = [
-        (own, _Origin(keyspace, _name_model(model), members, place))
-        for own, document, place, known in _list_objects(read, stored, _Place())
-        if (members := {name: part for name, part in document.items() if name not in known})
-    ]
-    if found:
-        others = tuple(
-            (own, origin)
-            for own, origin in found
-            if _ANY_ELEMENT not in origin.place.path and not _attach(own, origin)
-        )
-        _attach(
-            read, (_get_origin(read) or _Origin(keyspace, _name_model(model), {}))._replace(others=others)
-        )
+    parts = list(_list_parts(read, stored, ()))
+    blank = _Origin(keyspace, _name_model(model), {})
+    kinds: set[Any] = {type(own) for own, *_ in parts}
+    found, shortened = [], None
+    for own, document, path, known in parts:
+        if isinstance(document, list):
+            # Equal elements of a set are no loss.
+            if len(own) < len(set(map(repr, document))):
+                shortened = _to_pointer(path)
+                found += [(element, blank._replace(shortened=shortened)) for element in own]
+        elif members := {name: part for name, part in document.items() if name not in known}:
+            found.append((own, blank._replace(members=members, pointer=_to_pointer(path))))
+            if isinstance(own, Mapping) and any(map(omits_invalid, kinds)):
+                shortened = _to_pointer(path)
+    if found or shortened is not None:
+        others = tuple((own, origin) for own, origin in found if not _attach(own, origin) and origin.members)
+        _attach(read, (_get_origin(read) or blank)._replace(others=others, shortened=shortened))
 
 
 def is_carrier(value: Any, keyspace: str) -> bool:
@@ -91,44 +88,43 @@ def list_additions(value: Any, document: Any, keyspace: str, model: Any) -> list
     """The members that the objects of a value carry. `document` is its JSON form, and has the targets.
 
     They reach another keyspace only through the model that has read them, because a model can also serve to
-    hide fields from a copy. `model` is None for a keyspace without one.
+    hide fields from a copy. `model` is None for a keyspace without one. Raises `ValueError` if the read has
+    left out elements.
     """
     root = _get_origin(value)
     others = {id(own): origin for own, origin in (root.others if root else ())}
-    return [
-        Addition(target, name, member, place, origin.place)
-        for own, target, place, known in _list_objects(value, document, _Place())
-        if (origin := _get_origin(own) or others.get(id(own)))
-        and (origin.keyspace == keyspace or origin.model == _name_model(model))
-        for name, member in origin.members.items()
-        if name not in known and name not in target
-    ]
+    additions = []
+    for own, target, path, _ in _list_parts(value, document, ()):
+        origin = _get_origin(own) or others.get(id(own))
+        if origin is None or not (origin.keyspace == keyspace or origin.model == _name_model(model)):
+            continue
+        if origin.shortened is not None:
+            raise ValueError(
+                f"it would erase the elements of {origin.shortened or 'the value'} that its model has left "
+                "out; update the other fields, or use patch"
+            )
+        additions += [
+            Addition(target, path, name, member, origin.pointer != _to_pointer(path))
+            for name, member in origin.members.items()
+            if name not in target
+        ]
+    return additions
 
 
 def describe_carried(additions: list[Addition]) -> dict[str, Any]:
-    """The member `carried` of the operation `assign`, which keeps them from replacing newer ones.
-
-    Those of an object that has moved are not listed: the stored ones in its new place belong to another.
-    """
+    """The member `carried` of the operation `assign`, for the additions that their targets have got."""
     carried: dict[str, Any] = {}
-    edits: dict[int, bool] = {}
-    for target, name, _, (path, steps, element), origin in additions:
-        if path != origin.path or name not in target:
-            continue
-        if id(element) not in edits:
-            edits[id(element)] = _omit_null(element) != _omit_null(origin.element)
-        parent = carried
-        for step in steps:
-            parent = parent.setdefault(step, {})
-        parent[name] = "edited" if edits[id(element)] else True
-    return carried
+    for target, path, name, *_ in additions:
+        if name in target:
+            parent = carried
+            for step in path:
+                parent = parent.setdefault(str(step), {})
+            parent[name] = True
+    return {"carried": carried} if carried else {}
 
 
-def _omit_null(json: Any) -> Any:
-    """A model writes `null` for a member that was absent."""
-    if isinstance(json, dict):
-        return {name: _omit_null(part) for name, part in json.items() if part is not None}
-    return [_omit_null(part) for part in json] if isinstance(json, list) else json
+def _to_pointer(path: Path) -> str:
+    return "".join("/*" if isinstance(step, int) else f"/{step}" for step in path)
 
 
 def _name_model(model: Any) -> str:
@@ -153,32 +149,31 @@ def _get_origin(own: Any) -> _Origin | None:
     return holder.origin if isinstance(holder, _FieldsSet | _Attributes) else None
 
 
-def _list_objects(
-    value: Any, json: Any, place: _Place
-) -> Iterator[tuple[Any, dict[str, Any], _Place, Set[str]]]:
-    """Each object of a value with its JSON form, its place, and the members that it stands for."""
+def _list_parts(value: Any, json: Any, path: Path) -> Iterator[tuple[Any, Any, Path, Set[str]]]:
+    """Each object of a value with its JSON form, its path, and the members that it stands for.
+
+    Also each collection that is shorter than its array. The elements of those and of sets cannot be paired.
+    """
     if value is json or not isinstance(json, dict | list):
         return
-    path, steps, outer = place
     if is_pydantic(type(value)) and value.__pydantic_root_model__:
-        yield from _list_objects(value.root, json, place)
+        yield from _list_parts(value.root, json, path)
     elif isinstance(json, list):
-        if isinstance(value, list | tuple | deque | Set) and len(value) == len(json):
-            inner = (*path, _ANY_ELEMENT if isinstance(value, Set) else "*")
+        if isinstance(value, list | tuple | deque | Set) and len(value) < len(json):
+            yield value, json, path, frozenset()
+        elif isinstance(value, list | tuple | deque) and len(value) == len(json):
             for index, (element, stored) in enumerate(zip(value, json, strict=True)):
                 if isinstance(stored, dict | list):
-                    yield from _list_objects(
-                        element, stored, _Place(inner, (*steps, str(index)), outer or stored)
-                    )
+                    yield from _list_parts(element, stored, (*path, index))
     elif (parts := _name_parts(value, json)) is not None:
-        yield value, json, place, parts.keys()
+        yield value, json, path, parts.keys()
         for name, part in parts.items():
             if isinstance(stored := json.get(name), dict | list):
-                yield from _list_objects(part, stored, _Place((*path, name), (*steps, name), outer))
+                yield from _list_parts(part, stored, (*path, name))
 
 
 def _name_parts(value: Any, json: dict[str, Any]) -> Mapping[str, Any] | None:
-    """The parts of an object by all the names under which a document can have them."""
+    """The parts of an object by the names under which this document has them."""
     if isinstance(value, Mapping):
         # A model can convert the keys of a dict, but keeps their order.
         is_converted = (
@@ -196,7 +191,8 @@ def _name_parts(value: Any, json: dict[str, Any]) -> Mapping[str, Any] | None:
         aliases = {
             other: parts[stored]
             for stored, field in list_fields(kind).items()
-            for other in field.other_members
+            if stored not in json
+            for other in [name for name in field.other_members if name in json][:1]
         }
         return computed | aliases | dict(parts)
     return None

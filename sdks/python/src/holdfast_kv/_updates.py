@@ -19,7 +19,7 @@ from typing import Any, Literal, TypeAlias, TypedDict, cast, get_args, get_origi
 
 from ._codecs import Codec, ModelCodec, decode_json, encode_json, encode_model, snapshot
 from ._errors import bad_request
-from ._known_members import describe_known
+from ._known_members import describe_fields
 from ._model_code import has_code_around, has_model_code, reads_other_members
 from ._model_fields import (
     find_difference,
@@ -51,8 +51,7 @@ def encode_update(codec: Codec[Any], members: dict[str, Any], creates: bool | No
                     raise ValueError(f"with create, it needs all the fields, and lacks {missing}")
                 return "patch", encode_json(_assign(codec, model, given))
             case [model] if (get_origin(model) or model) in (dict, Mapping):
-                assignments = _to_assignments(codec, model, members, _convert(model, members))
-                return "patch", encode_json(list(assignments.values()))
+                return "patch", encode_json(_to_operations(codec, model, members, _convert(model, members)))
         raise ValueError("the model is not one class with fields; use set")
     except (TypeError, ValueError) as error:
         raise bad_request(f"the update does not fit its model: {error}") from error
@@ -92,49 +91,34 @@ def _is_generated(kinds: Sequence[Any], steps: list[str]) -> bool:
 
 def _assign(codec: ModelCodec[Any], model: Any, given: dict[str, Any]) -> list[dict[str, Any]]:
     """The operations that replace some fields of a document. `given` has their stored names."""
-    fields, operations = list_fields(model), []
-    if fields.keys() - given.keys():
+    converting = model
+    if list_fields(model).keys() - given.keys():
         if has_model_code(model):
             raise ValueError(
                 f"{model.__name__} checks or converts its fields together, so pass all of them, or use set"
             )
-        model = _restrict(model, frozenset(given))
-    assignments = _to_assignments(codec, model, given, _convert(model, given))
-    for name in given:
-        others = (
-            [other for other in fields[name].other_members if other not in fields] if name in fields else []
-        )
-        if name in assignments:
-            operations.append(assignments[name])
-        else:
-            # The model omits the field, whose value is the default.
-            others.append(name)
-        for other in others:
-            # By itself, `remove` fails if there is no such member.
-            operations += [
-                _add(_pointer(other), None),
-                {"op": "remove", "path": _pointer(other)},
-            ]
-    return operations
+        converting = _restrict(model, frozenset(given))
+    return _to_operations(codec, model, given, _convert(converting, given))
 
 
-def _to_assignments(
+def _to_operations(
     codec: ModelCodec[Any], model: Any, given: dict[str, Any], converted: dict[str, Any]
-) -> dict[str, dict[str, Any]]:
-    """For each member, the operation that replaces it and keeps the unknown members of its objects."""
+) -> list[dict[str, Any]]:
+    """`converted` lacks a field that the model omits, because its value is the default."""
     additions = list_additions(given, converted, codec.keyspace, codec.model)
     for each in additions:
         each.target[each.name] = each.value
-    carried = describe_carried(additions)
-    assignments = {}
-    for name, part in converted.items():
-        whole = describe_known(model, {name: part}, ())
-        known = whole is True or whole.get("members", {}).get(name, whole.get("others", True))
-        added = _add(_pointer(name), part)
-        assignments[name] = added if isinstance(known, bool) else added | {"op": "assign", "known": known}
-        if name in carried and not isinstance(known, bool):
-            assignments[name]["carried"] = carried[name]
-    return assignments
+    # One assignment, so that the cluster notices an object that moves from one field to another.
+    if description := describe_fields(model, given):
+        assignment = {"op": "assign", "path": "", "value": converted, "partial": True}
+        return [assignment | description | describe_carried(additions)]
+    operations = []
+    for name in given:
+        # By itself, `remove` fails if there is no such member.
+        operations.append(_add(_pointer(name), converted.get(name)))
+        if name not in converted:
+            operations.append({"op": "remove", "path": _pointer(name)})
+    return operations
 
 
 def _convert(model: Any, members: dict[str, Any]) -> dict[str, Any]:

@@ -122,7 +122,9 @@ const PATCH_OPERATION: Json = {
     from: { ...text, description: 'For `move` and `copy`.' },
     value: { description: 'For all other operations except `remove`.' },
     known: { description: 'For `assign`: the members that it may remove. It keeps all others.' },
-    carried: { description: 'For `assign`: the members of the value that yield to stored ones.' },
+    definitions: { description: 'For `assign`: the descriptions for which the numbers in `known` stand.' },
+    carried: { description: 'For `assign`: the members of the value that were only copied from a read.' },
+    partial: { description: 'For `assign`: `true` if the stored value must be an object.' },
   },
 };
 export const PATCHES: Json = {

@@ -1,33 +1,44 @@
 import { concatBytes, utf8 } from '@holdfast/io';
 import { badRequest, HoldfastError } from '@holdfast/wire';
-import { type Carried, describeCarried } from './carried-members.ts';
 import { type Codec, json, type JsonOptions } from './codec.ts';
 import { findDifference } from './difference.ts';
-import { describeKnown, type Known } from './known-members.ts';
+import {
+  describeFields,
+  describeModel,
+  describeValues,
+  type Description,
+  isTransparent,
+  omitPresent,
+} from './known-members.ts';
 import {
   type Addition,
+  type Carried,
   carryUnknown,
-  findReader,
+  describeCarried,
+  findSource,
   isPlainObject,
   listAdditions,
   type Members,
+  type Source,
   toPointer,
 } from './unknown-members.ts';
 import type { ModelSchema, Validation, ZodSchema } from './zod-schema.ts';
 
-interface Assignment {
+interface Assignment extends Partial<Description> {
   readonly op: 'add' | 'assign' | 'remove';
   readonly path: string;
   readonly value?: unknown;
-  readonly known?: Known;
+  readonly partial?: true;
   readonly carried?: Carried | undefined;
 }
 
-/** A value or a part of one, with the unknown members that it carries, and what its model knows of the one that it replaces. */
+/** A value or a part of one, with the unknown members that it carries. */
 interface Encoded {
   readonly bytes: Uint8Array;
-  readonly known: Known;
   readonly carried: Carried | undefined;
+  /** The stored members that the code of the model has converted. */
+  readonly converted: readonly string[];
+  readonly sources: Iterable<Source>;
 }
 
 interface Put {
@@ -74,11 +85,16 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
       throw badRequest(`the model would read ${difference} back as another value`);
     // The code of the model can have changed the first one.
     const document = plain.decode(bytes);
-    const additions = listAdditions(value, document, path, keyspace, keyspace === '' ? undefined : schema);
+    const { additions, sources } = listAdditions(
+      value,
+      document,
+      path,
+      keyspace,
+      keyspace === '' ? undefined : schema,
+    );
     const converted = addUnknown(part, value, document, additions);
-    const known = describeKnown(part, document, converted);
-    if (additions.length === 0) return { bytes, known, carried: undefined };
-    return { bytes: plain.encode(document), known, carried: describeCarried(additions) };
+    const carried = describeCarried(additions);
+    return { bytes: carried === undefined ? bytes : plain.encode(document), carried, converted, sources };
   }
 
   /** @returns the names of the members that it has left out, because they would change what the model reads */
@@ -102,7 +118,12 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
       throw badRequest('the model would read the value differently with its other stored members: use patch');
     return [...pointers].flatMap((pointer) => {
       const some = additions.filter((one) => one.pointer === pointer);
-      return tryAdding(some) ? [] : [some[0].name];
+      if (tryAdding(some)) return [];
+      if (some.some(({ hasMoved }) => hasMoved))
+        throw badRequest(
+          `the write would erase ${pointer}, which the model does not allow in the new place of its object: use patch`,
+        );
+      return [some[0].name];
     });
   }
 
@@ -140,27 +161,43 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
       const assigned = Object.fromEntries(Object.entries(changes).filter(([name]) => !removes(name)));
       encode(object, assigned, '', keyspace);
     }
-    return Object.entries(changes).flatMap(([name, value]): readonly Assignment[] => {
+    const names = Object.keys(changes).filter((name) => changes[name] !== undefined);
+    const [value, carried, converted] = [
+      new Map<string, unknown>(),
+      new Map<string, Carried>(),
+      [] as string[],
+    ];
+    for (const name of names) {
       const path = toPointer('', name);
       const field = findField(object, name);
-      if (value === undefined) return [];
       if (field === undefined) throw badRequest(`the model has no field ${path}`);
-      // By itself, `remove` fails if there is no such member.
-      if (removes(name))
-        return [
-          { op: 'add', path, value },
-          { op: 'remove', path },
-        ];
+      if (removes(name)) continue;
       // This refuses a cycle, which the search for missing fields would follow.
-      plain.encode(value);
-      checkComplete(field, value, path);
-      const { bytes, known, carried } = encode(field, value, path, keyspace);
-      const written = { path, value: plain.decode(bytes) };
+      plain.encode(changes[name]);
+      checkComplete(field, changes[name], path);
+      const encoded = encode(field, changes[name], path, keyspace);
+      value.set(name, plain.decode(encoded.bytes));
+      if (encoded.carried !== undefined) carried.set(name, encoded.carried);
+      converted.push(...encoded.converted);
+    }
+    const { known, definitions } = describeFields(describeModel(object, converted), names);
+    // One assignment, so that the cluster notices an object that moves from one field to another.
+    if (known !== true)
       return [
-        known === true && carried === undefined
-          ? { op: 'add', ...written }
-          : { op: 'assign', ...written, known, carried },
+        {
+          op: 'assign',
+          path: '',
+          value: Object.fromEntries(value),
+          known,
+          definitions,
+          carried: Object.fromEntries(carried),
+          partial: true,
+        },
       ];
+    return names.flatMap((name): readonly Assignment[] => {
+      const added = { op: 'add', path: toPointer('', name), value: value.get(name) ?? null } as const;
+      // By itself, `remove` fails if there is no such member.
+      return value.has(name) ? [added] : [added, { op: 'remove', path: added.path }];
     });
   }
 
@@ -173,9 +210,9 @@ export function model<T>(schema: ModelSchema<T>, options: JsonOptions = {}): Cod
         const value = parse(schema, stored, '');
         return keyspace === NO_KEYSPACE
           ? value
-          : carryUnknown(stored, value, { keyspace, schema, reader: codec });
+          : carryUnknown(value, { keyspace, schema, reader: codec, stored }, !isTransparent(schema));
       },
-      [TO_PUT]: (value) => toPut(encode(schema, value, '', keyspace)),
+      [TO_PUT]: (value) => toPut(plain, schema, value, encode(schema, value, '', keyspace)),
       [TO_JSON_PATCH](changes, creates) {
         const object = findObject(schema);
         if (object === undefined)
@@ -212,11 +249,11 @@ export function encodeCarrier(
   keyspace: string,
   keepsMembers: boolean,
 ): Put | undefined {
-  const reader = findReader(value, keyspace);
-  if (reader === undefined) return undefined;
+  const source = findSource(value, keyspace);
+  if (source === undefined) return undefined;
   try {
     // Only the model knows the members that its code has converted.
-    const codec = forKeyspace(reader, keyspace);
+    const codec = forKeyspace(source.reader, keyspace);
     return (
       (keepsMembers ? codec[TO_PUT]?.(value) : undefined) ?? { value: codec.encode(value), isPatch: false }
     );
@@ -225,18 +262,32 @@ export function encodeCarrier(
     if (!(error instanceof HoldfastError)) throw error;
   }
   const document = plain.decode(plain.encode(value));
-  const additions = listAdditions(value, document, '', keyspace);
+  const { additions } = listAdditions(value, document, '', keyspace);
   additions.forEach(addMember);
-  return toPut({
-    bytes: plain.encode(document),
-    known: true,
-    carried: keepsMembers ? describeCarried(additions) : undefined,
+  const bytes = plain.encode(document);
+  if (!keepsMembers) return { value: bytes, isPatch: false };
+  return toPut(plain, source.schema, value, {
+    bytes,
+    carried: describeCarried(additions),
+    converted: [],
+    sources: [source],
   });
 }
 
-function toPut({ bytes, known, carried }: Encoded): Put {
+function toPut(
+  plain: Codec<unknown>,
+  schema: ModelSchema,
+  value: unknown,
+  { bytes, carried, converted, sources }: Encoded,
+): Put {
+  const toJson = (own: unknown): unknown => plain.decode(plain.encode(own));
+  // The objects that were read can have been changed since.
+  const readAgain = (source: Source): unknown => parse(source.schema, toJson(source.stored), '');
+  const { known, definitions }: Description = isTransparent(schema)
+    ? omitPresent(describeModel(schema, converted), value)
+    : { known: describeValues([value, ...Array.from(sources, readAgain)].map(toJson), converted) };
   if (known === true && carried === undefined) return { value: bytes, isPatch: false };
-  const end = utf8(`,${JSON.stringify({ known, carried }).slice(1)}]`);
+  const end = utf8(`,${JSON.stringify({ known, definitions, carried }).slice(1)}]`);
   return { value: concatBytes([ASSIGNMENT_START, bytes, end]), isPatch: true };
 }
 

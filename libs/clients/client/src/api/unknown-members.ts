@@ -1,115 +1,150 @@
 /**
- * The members of a stored document that a model does not read. The cluster keeps them by itself, except in an element of an array that
- * has changed, and unless the client cannot describe the model. So each object that had some carries them under a symbol, which a spread
- * copies and JSON omits, and a write puts them back (ADR 0159).
+ * The members of a stored document that a model does not read. The cluster keeps them by itself in an object that stays in its place. So
+ * that one can also move, each object that had some carries them under a symbol, which a spread copies and JSON omits, and a write puts
+ * them back (ADR 0159).
  */
+import { badRequest } from '@holdfast/wire';
 import type { Codec } from './codec.ts';
+import type { ModelSchema } from './zod-schema.ts';
 
 export type Members = Readonly<Record<string, unknown>>;
 
 /** An unknown member, and the object of a document to which it belongs. */
 export interface Addition {
   readonly target: object;
+  /** Of the target, from the value that is written. */
+  readonly path: readonly string[];
   readonly name: string;
   readonly value: unknown;
+  /** With `*` for every index. */
   readonly pointer: string;
-  /** Of the target, and of the object that had the member when it was read. */
-  readonly place: Place;
-  readonly origin: Place;
+  /** The object was read in another place. */
+  readonly hasMoved: boolean;
 }
 
-interface Place {
-  /** From the root of the document, with `*` for every index. */
-  readonly pointer: string;
-  /** From the value that is read or written. */
-  readonly path: readonly string[];
-  /** The JSON of the outermost element of an array around it. */
-  readonly element?: unknown;
+/** The member `carried` of the operation `assign`. */
+export interface Carried {
+  [nameOrIndex: string]: Carried | true;
 }
 
 /** Where and how a document was read. */
-interface Source {
+export interface Source {
   readonly keyspace: string;
-  readonly schema: object;
+  readonly schema: ModelSchema;
   readonly reader: Codec<unknown>;
+  readonly stored: unknown;
+  /** The pointer to an array of which the model has left out elements. No write can put those back. */
+  shortened?: string;
 }
 
-interface Origin extends Source {
+interface Origin {
+  readonly source: Source;
   readonly members: Members;
-  readonly place: Place;
+  /** With `*` for every index. */
+  readonly pointer: string;
 }
 
 const ORIGIN = Symbol('holdfast.unknownMembers');
 /** A value has only an empty token, so that a log of it does not show what its model hides. */
 const ORIGINS = new WeakMap<object, Origin>();
-const ROOT: Place = { pointer: '', path: [] };
 
-/** Adds to the result of a model what that has dropped of the stored document. */
-export function carryUnknown<T>(stored: unknown, read: T, source: Source): T {
+/**
+ * Adds to the result of a model what that has dropped of the stored document.
+ *
+ * @param isAlwaysMarked also if it has dropped nothing
+ */
+export function carryUnknown<T>(read: T, source: Source, isAlwaysMarked: boolean): T {
   const hasUnknown = (own: Members, document: Members): boolean =>
     Object.keys(document).some((name) => !Object.hasOwn(own, name));
-  if (!someObject(read, stored, hasUnknown)) return read;
+  if (!isAlwaysMarked && !someContainer(read, source.stored, hasUnknown)) return read;
   /** Copies the objects, because a model can return frozen and shared ones. */
-  const mark = (own: unknown, document: unknown, place: Place): unknown => {
-    if (own === document || !isContainer(own) || !isContainer(document) || !isAlike(own, document))
-      return own;
+  const mark = (own: unknown, document: unknown, pointer: string, isOutermost: boolean): unknown => {
+    if ((own === document && !isOutermost) || !isContainer(own) || !isContainer(document)) return own;
+    const isShort = Array.isArray(own) && Array.isArray(document) && own.length < document.length;
+    if (isShort) source.shortened ??= pointer || 'the value';
+    else if (!isAlike(own, document)) return own;
     const isCopied = Array.isArray(own) || isPlainObject(own);
     const copy = !isCopied ? own : Array.isArray(own) ? [...own] : { ...own };
-    for (const name of Object.keys(own).filter(
-      (one) => Object.hasOwn(document, one) && isContainer(own[one]),
-    ))
-      Reflect.set(copy, name, mark(own[name], document[name], enter(place, document, name)));
-    const members = Object.entries(document).filter(([name]) => !Object.hasOwn(own, name));
-    if (!Array.isArray(own) && (place === ROOT || members.length > 0)) {
+    for (const name of isShort ? [] : Object.keys(own))
+      if (Object.hasOwn(document, name) && isContainer(own[name]))
+        Reflect.set(
+          copy,
+          name,
+          mark(own[name], document[name], enter(pointer, own, name), isOutermost && Array.isArray(own)),
+        );
+    const members = Array.isArray(own)
+      ? []
+      : Object.entries(document).filter(([name]) => !Object.hasOwn(own, name));
+    if (Array.isArray(own) ? isShort : isOutermost || members.length > 0) {
       const token = {};
-      ORIGINS.set(token, { ...source, members: Object.fromEntries(members), place });
+      ORIGINS.set(token, { source, members: Object.fromEntries(members), pointer });
       Reflect.set(copy, ORIGIN, token);
     }
     return Object.isFrozen(own) ? Object.freeze(copy) : copy;
   };
-  return mark(read, stored, ROOT) as T;
+  return mark(read, source.stored, '', true) as T;
 }
 
-/** The model that has read a value in a keyspace, or the one of which it is a copy, if the document had unknown members. */
-export function findReader(value: unknown, keyspace: string): Codec<unknown> | undefined {
+/** How a model has read a value in a keyspace, or the one of which it is a copy, if the value is marked. */
+export function findSource(value: unknown, keyspace: string): Source | undefined {
   const origin = findOrigin(value);
-  return origin?.keyspace === keyspace && origin.place === ROOT ? origin.reader : undefined;
+  return origin?.pointer === '' && origin.source.keyspace === keyspace ? origin.source : undefined;
 }
 
 /**
- * The members that the objects of a value carry. They reach another keyspace only through the model that has read them, because a model
- * can also serve to hide fields from a copy.
+ * The members that the objects of a value carry, and the reads from which those come. They reach another keyspace only through the model
+ * that has read them, because a model can also serve to hide fields from a copy.
  *
  * @param json the JSON form of the value, whose objects are the targets
+ * @param start the pointer to the value in its document
+ * @throws HoldfastError `HF_BAD_REQUEST` if such a read has left out elements of an array
  */
 export function listAdditions(
   value: unknown,
   json: unknown,
-  pointer: string,
+  start: string,
   keyspace: string,
   schema?: object,
-): readonly Addition[] {
-  const additions: Addition[] = [];
-  const visit = (own: unknown, target: unknown, place: Place): void => {
+): { readonly additions: readonly Addition[]; readonly sources: ReadonlySet<Source> } {
+  const [additions, sources] = [[] as Addition[], new Set<Source>()];
+  const visit = (own: unknown, target: unknown, path: readonly string[], pointer: string): void => {
     if (!isContainer(own) || !isContainer(target) || !isAlike(own, target)) return;
-    const origin = findOrigin(own);
-    if (origin !== undefined && (origin.keyspace === keyspace || origin.schema === schema))
-      for (const [name, member] of Object.entries(origin.members))
+    const { source, members = {}, pointer: from } = findOrigin(own) ?? {};
+    if (source !== undefined && (source.keyspace === keyspace || source.schema === schema)) {
+      if (source.shortened !== undefined && (path.length === 0 || Array.isArray(own)))
+        throw badRequest(
+          `the write would erase the elements of ${source.shortened} that its model has left out: update the other fields, or use patch`,
+        );
+      sources.add(source);
+      for (const [name, member] of Object.entries(members))
         if (!Object.hasOwn(target, name))
           additions.push({
             target,
+            path,
             name,
             value: member,
-            pointer: toPointer(place.pointer, name),
-            place,
-            origin: origin.place,
+            pointer: toPointer(pointer, name),
+            hasMoved: from !== pointer,
           });
+    }
     for (const name of Object.keys(own))
       if (isContainer(own[name]) && Object.hasOwn(target, name))
-        visit(own[name], target[name], enter(place, target, name));
+        visit(own[name], target[name], [...path, name], enter(pointer, own, name));
   };
-  if (someObject(value, json, (own) => ORIGIN in own)) visit(value, json, { pointer, path: [] });
-  return additions;
+  if (someContainer(value, json, (own) => ORIGIN in own)) visit(value, json, [], start);
+  return { additions, sources };
+}
+
+/** Of the additions that their targets have got. */
+export function describeCarried(additions: readonly Addition[]): Carried | undefined {
+  let carried: Carried | undefined;
+  for (const { target, path, name } of additions) {
+    if (!Object.hasOwn(target, name)) continue;
+    let parent = (carried ??= Object.create(null) as Carried);
+    for (const step of path) parent = (parent[step] ??= Object.create(null) as Carried) as Carried;
+    parent[name] = true;
+  }
+  return carried;
 }
 
 function findOrigin(value: unknown): Origin | undefined {
@@ -117,13 +152,25 @@ function findOrigin(value: unknown): Origin | undefined {
   return token && ORIGINS.get(token);
 }
 
-/** Tests the objects of a value together with their JSON forms. Most values have no unknown members, so it tracks no places. */
-function someObject(value: unknown, json: unknown, test: (own: Members, json: Members) => boolean): boolean {
-  if (value === json || !isContainer(value) || !isContainer(json) || !isAlike(value, json)) return false;
-  if (!Array.isArray(value) && test(value, json)) return true;
-  return Object.keys(value).some(
-    (name) =>
-      isContainer(value[name]) && Object.hasOwn(json, name) && someObject(value[name], json[name], test),
+/** Tests the objects and arrays of a value together with their JSON forms. Most values have no unknown members, so it tracks no places. */
+function someContainer(
+  value: unknown,
+  json: unknown,
+  test: (own: Members, json: Members) => boolean,
+): boolean {
+  if (
+    value === json ||
+    !isContainer(value) ||
+    !isContainer(json) ||
+    Array.isArray(value) !== Array.isArray(json)
+  )
+    return false;
+  return (
+    test(value, json) ||
+    Object.keys(value).some(
+      (name) =>
+        isContainer(value[name]) && Object.hasOwn(json, name) && someContainer(value[name], json[name], test),
+    )
   );
 }
 
@@ -131,14 +178,8 @@ function isAlike(a: object, b: object): boolean {
   return Array.isArray(a) ? Array.isArray(b) && a.length === b.length : !Array.isArray(b);
 }
 
-function enter({ pointer, path, element }: Place, parent: Members, name: string): Place {
-  const child = parent[name];
-  const isElement = Array.isArray(parent);
-  return {
-    pointer: toPointer(pointer, isElement ? '*' : name),
-    path: [...path, name],
-    element: element ?? (isElement ? child : undefined),
-  };
+function enter(pointer: string, parent: object, name: string): string {
+  return toPointer(pointer, Array.isArray(parent) ? '*' : name);
 }
 
 function isContainer(value: unknown): value is Members {

@@ -9,8 +9,6 @@ import { ALL, enterMember, type KnownMembers } from './known-members.ts';
 /** The descriptions of which one holds for a value. Outside of unions, there is only one. */
 export type Alternatives = readonly KnownMembers[];
 
-export const KNOWS_ALL: Alternatives = [ALL];
-
 export function knowsAll(known: Alternatives): boolean {
   return known.every((one) => one === ALL);
 }

@@ -8,7 +8,7 @@ export function parseCarried(json: Uint8Array): Carried {
   let end = 0;
   const parseObject = (at: number): Carried => {
     if (json[at] !== Char.openObject)
-      throw new PatchError('malformed', 'carried must be an object of true, "edited" and such objects');
+      throw new PatchError('malformed', 'carried must be an object of true and such objects');
     const carried = new Map<string, Carried>();
     end = visitItems(json, at, (value, name, nameEnd) => {
       carried.set(readName(json, name, nameEnd), parse(value));
@@ -17,10 +17,20 @@ export function parseCarried(json: Uint8Array): Carried {
     return carried;
   };
   const parse = (at: number): Carried => {
-    if (json[at] !== Char.lowerT && json[at] !== Char.quote) return parseObject(at);
+    if (json[at] !== Char.lowerT) return parseObject(at);
     end = findEnd(json, at);
-    if (json[at] === Char.lowerT) return 'unchanged';
-    return readName(json, at, end) === 'edited' ? 'edited' : parseObject(at);
+    return true;
   };
   return parseObject(0);
+}
+
+/** At any depth. */
+export function listCarriedNames(
+  carried: Carried | undefined,
+  names = new Set<string>(),
+): ReadonlySet<string> {
+  for (const [name, inner] of typeof carried === 'object' ? carried : [])
+    if (inner === true) names.add(name);
+    else listCarriedNames(inner, names);
+  return names;
 }

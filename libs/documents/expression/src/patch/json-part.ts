@@ -5,11 +5,8 @@ import type { WorkBudget } from '../value/work-budget.ts';
 /** Steps for each member or element that is listed, beyond one for each of its bytes. */
 export const ITEM_STEPS = 30;
 
-/**
- * A member that the writer does not know, but has copied from an earlier read, with the state of the element of an array that has it.
- * Or the parts of a value that have such members, by name or index.
- */
-export type Carried = 'unchanged' | 'edited' | ReadonlyMap<string, Carried>;
+/** A member that the writer does not know, but has copied from an earlier read. Or the parts of a value that have such, by name or index. */
+export type Carried = true | ReadonlyMap<string, Carried>;
 
 /** The value `[start, end)` of a text. As a member, it begins at its name. */
 export interface Part {
@@ -23,7 +20,7 @@ export interface Part {
 export type Members = ReadonlyMap<string, Part>;
 
 export function isCarried({ carried }: Part): boolean {
-  return typeof carried === 'string';
+  return carried === true;
 }
 
 /** Of members with the same name, the last one counts. */

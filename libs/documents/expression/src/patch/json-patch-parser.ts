@@ -37,6 +37,8 @@ export interface AssignOperation extends Operands {
   readonly op: 'assign';
   readonly known: KnownMembers;
   readonly carried: Carried | undefined;
+  /** The value has only some members of an object, so it replaces nothing else. */
+  readonly isPartial: boolean;
 }
 
 interface Operands {
@@ -113,8 +115,9 @@ function toOperation(
     path,
     from,
     value,
-    known: parseKnownMembers(members.get('known') ?? fail('known is missing')),
+    known: parseKnownMembers(members.get('known') ?? fail('known is missing'), members.get('definitions')),
     carried: carried && parseCarried(carried),
+    isPartial: members.get('partial')?.[0] === Char.lowerT,
   };
 }
 

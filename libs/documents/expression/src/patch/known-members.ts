@@ -1,5 +1,6 @@
+import { keyText } from '@holdfast/io';
 import { Char, findEnd, visitItems } from '@holdfast/json';
-import { readName, readScalar } from './json-part.ts';
+import { type Members, readName, readScalar } from './json-part.ts';
 import { PatchError } from './patch-error.ts';
 
 /** The members that the writer of a value knows, which is the member `known` of the operation `assign`. */
@@ -15,6 +16,10 @@ export interface KnownMembers {
   /** An object fits an alternative if it has the required members, and no tag with another value than those, by {@link readScalar}. */
   readonly required: readonly string[];
   readonly tags: ReadonlyMap<string, ReadonlySet<string>>;
+  /** The text of those two, which is equal for the same alternative in two places. */
+  readonly marks: string;
+  /** For a further name of a field, the names that the model prefers. */
+  readonly aliases: ReadonlyMap<string, readonly string[]>;
 }
 
 const NO_NAMES: readonly string[] = [];
@@ -32,10 +37,20 @@ export const ALL: KnownMembers = {
   anyOf: undefined,
   required: NO_NAMES,
   tags: NO_ENTRIES,
+  marks: '',
+  aliases: NO_ENTRIES,
 };
 
-/** @param json valid JSON @throws PatchError */
-export function parseKnownMembers(json: Uint8Array): KnownMembers {
+/** @param known valid JSON, like `definitions`, whose elements a number stands for @throws PatchError */
+export function parseKnownMembers(known: Uint8Array, definitions: Uint8Array | undefined): KnownMembers {
+  /** Each is filled when it is read, because they can refer to each other. */
+  const defined = new Map<number, KnownMembers>();
+  const refer = (index: number): KnownMembers => {
+    const target = defined.get(index) ?? { ...ALL };
+    defined.set(index, target);
+    return target;
+  };
+  let json = known;
   /** The end of the value that was read last. */
   let end = 0;
   const visitMembers = (at: number, visit: (name: string, value: number) => void): void => {
@@ -70,21 +85,40 @@ export function parseKnownMembers(json: Uint8Array): KnownMembers {
       end = findEnd(json, at);
       return ALL;
     }
-    let { members, items, anyOf, required, tags } = ALL;
+    if (json[at] >= Char.zero && json[at] <= Char.nine)
+      return refer(Number(readScalar(json, at, (end = findEnd(json, at)))));
+    return parseObject(at);
+  };
+  const parseObject = (at: number): KnownMembers => {
+    let { members, items, anyOf, required, tags, marks, aliases } = ALL;
     let others: KnownMembers['others'] = 'kept';
     visitMembers(at, (keyword, value) => {
       if (keyword === 'members') members = parseMap(value, parse);
       else if (keyword === 'items') items = parse(value);
-      else if (keyword === 'anyOf') anyOf = parseList(value, parse);
+      else if (keyword === 'anyOf') anyOf = parseList(value, parseObject);
       else if (keyword === 'required') required = parseList(value, parseName);
       else if (keyword === 'tags') tags = parseMap(value, parseTag);
+      else if (keyword === 'aliases') aliases = parseMap(value, (list) => parseList(list, parseName));
       else if (keyword !== 'others') throw malformed();
       else if (json[value] === Char.lowerF) [others, end] = ['refused', findEnd(json, value)];
       else others = parse(value);
+      if (keyword === 'required' || keyword === 'tags') marks += keyText(json.subarray(value, end));
     });
-    return { members, others, items, anyOf, required, tags };
+    return { members, others, items, anyOf, required, tags, marks, aliases };
   };
-  return parse(0);
+  const root = parse(0);
+  json = definitions ?? json;
+  const all = definitions === undefined ? [] : parseList(0, parseObject);
+  for (const [index, target] of defined) {
+    if (all[index] === undefined) throw malformed();
+    Object.assign(target, all[index]);
+  }
+  return root;
+}
+
+/** Whether the model does not read a member of this object, because that also has a name which it prefers for the field. */
+export function isShadowed({ aliases }: KnownMembers, name: string, object: Members): boolean {
+  return aliases.get(name)?.some((preferred) => object.has(preferred)) ?? false;
 }
 
 /** What is known of the value of a member; undefined if the member itself is unknown. */
@@ -93,6 +127,9 @@ export function enterMember({ members, others }: KnownMembers, name: string): Kn
 }
 
 function malformed(): PatchError {
-  const keywords = 'members, others, items, anyOf, required and tags';
-  return new PatchError('malformed', `known must be true, or an object with ${keywords}`);
+  const keywords = 'members, others, items, anyOf, required, tags and aliases';
+  return new PatchError(
+    'malformed',
+    `known must be true, the index of a definition, or an object with ${keywords}`,
+  );
 }

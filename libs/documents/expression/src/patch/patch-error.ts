@@ -4,7 +4,7 @@
  */
 export type PatchFailure = 'malformed' | 'inapplicable' | 'test-failed' | 'too-large';
 
-/** A patch that cannot be applied. The message names positions and types, but no names and no values. */
+/** A patch that cannot be applied. The message has positions and types, but no values. Only that of `assign` names a member. */
 export class PatchError extends Error {
   override readonly name = 'PatchError';
   readonly failure: PatchFailure;

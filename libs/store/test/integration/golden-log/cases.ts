@@ -513,11 +513,27 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
       '{"p":{"u":1}}',
       '{"p":{"t":"c"}}',
     ]),
-    ...['true', '"edited"', 'false'].map((state) =>
+    ...['true', 'false'].map((state) =>
       patch(
-        `[{"op":"assign","path":"","value":{"p":{"t":"a"},"c":1,"list":[{"k":2,"u":1}]},"known":{"members":{"p":{"anyOf":[{"tags":{"t":["a"]}},{"tags":{"t":["b"]},"required":["u"],"members":{"u":true}}]},"list":{"items":{"members":{"k":true}}}}},"carried":{"c":true,"list":{"0":{"u":${state}}}}}]`,
-        state === 'true' ? ['1', '2', '3', 'new'] : ['0', '1'],
+        `[{"op":"assign","path":"","value":{"p":{"t":"a"},"c":2,"list":[{"k":3,"u":1},{"k":2}]},"known":{"members":{"p":{"anyOf":[{"tags":{"t":["a"]}},{"tags":{"t":["b"]},"required":["u"],"members":{"u":true}}]},"list":{"items":{"members":{"k":true}}}}},"carried":{"c":true,"list":{"0":{"u":${state}}}}}]`,
+        ['0', '1', '2', '3', 'new'],
         PATCHED_PUT,
+      ),
+    ),
+  ],
+  'the operation assign with definitions, aliases and moved objects': [
+    put([
+      '{"a":{"n":1},"m":1,"z":1}',
+      '{"a":{"n":1,"u":1}}',
+      '{"b":{"n":2,"u":1},"m":1,"old":2}',
+      '{"old":2}',
+      '[]',
+    ]),
+    ...['0', '1'].map((index) =>
+      patch(
+        `[{"op":"assign","path":"","partial":true,"value":{"b":{"n":1},"m":3},"known":{"members":{"a":0,"b":${index},"m":true,"old":true},"aliases":{"old":["m"]}},"definitions":[{"members":{"n":true,"next":0}}]}]`,
+        ['0', '1', '2', '3', '4'],
+        PatchFlag.jsonPatch,
       ),
     ),
   ],

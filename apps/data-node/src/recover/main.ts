@@ -18,7 +18,7 @@ import { isEncrypted, openDataDisk } from '../data-disk.ts';
 import { describePlan } from './describe-plan.ts';
 
 const NEXT_STEPS = `When this has been done for every surviving directory, start those nodes. Never start the other nodes again.
-A gateway then repairs the indexes. A keyspace with a unique index accepts only deletions until that index is rebuilt.
+A gateway then repairs the indexes and schemas. A keyspace with a unique index or a schema accepts only deletions until then.
 Restore lost rows from a backup.`;
 
 async function main(): Promise<void> {

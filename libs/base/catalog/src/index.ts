@@ -116,6 +116,7 @@ export {
   initialProgress,
   SCHEMA_PROGRESS_RECORDS,
   SCHEMA_RECORDS,
+  schemaAwaitsRecovery,
   type SchemaChange,
   type SchemaFindings,
   type SchemaProgress,

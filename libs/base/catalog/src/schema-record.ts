@@ -15,6 +15,8 @@ export interface SchemaRecord {
   readonly version?: number | undefined;
   /** Without `version`: what is put back if a range has no room for the definition. */
   readonly previous?: SchemaDefinition | undefined;
+  /** Without `version`: some ranges have enforced no version since a recovery. */
+  readonly isRecovering?: true | undefined;
   /** Of the last complete validation against this version. */
   readonly findings?: SchemaFindings | undefined;
 }
@@ -68,6 +70,17 @@ export function schemaUsersKey(keyspace: number): Uint8Array {
 
 export function schemaProgressKey(keyspace: number): Uint8Array {
   return utf8(`schema-progress/${keyspace}`);
+}
+
+/**
+ * Whether some ranges may lack a schema because of a recovery, so that its keyspace must not get new values.
+ *
+ * @param revision of the record
+ * @param recoveredAt see `Membership.recoveredAt`
+ */
+export function schemaAwaitsRecovery(record: SchemaRecord, revision: number, recoveredAt: number): boolean {
+  const { definition, version = revision, isRecovering } = record;
+  return definition !== undefined && (isRecovering === true || version < recoveredAt);
 }
 
 /** The progress before the first row. */

@@ -260,6 +260,39 @@ describe('a recovery from the loss of a majority', () => {
     expect((await world.recoverFrom(1)).losses).toEqual(first.losses);
   });
 
+  it.each(['settles', 'sets it again'])(
+    'accepts no value that violates a schema, and valid ones when a client %s',
+    async (way) => {
+      const world = await startWithRows(5);
+      const before = world.client();
+      await world.settle(before.schemas.set('default', { type: 'integer' }));
+      for (const { id } of before.cluster.ranges().slice(1))
+        await world.settle(before.cluster.move(id, [2, 3, 4].map(nodeId)), 60_000);
+      await world.pass(20_000);
+      world.powerOff(...world.nodes.keys());
+      await world.recoverFrom(1);
+      await world.startNodes([1]);
+      const client = world.client();
+      const rows = client.keyspace('default');
+      const writeInvalid = async (): Promise<void> => {
+        for (let code = ''; code !== 'HF_SCHEMA_VIOLATION';) {
+          code = await rows.set('yak', 'text').then(
+            () => 'accepted',
+            (error) => error.code,
+          );
+          expect(code).not.toBe('accepted');
+        }
+      };
+      await expect(world.settle(rows.set('yak', 'text'))).rejects.toThrow(/HF_CONFLICT.*schema/);
+      await world.pass(3_000);
+      const repair =
+        way === 'settles' ? client.schemas.settle() : client.schemas.set('default', { type: 'integer' });
+      await world.settle(Promise.all([writeInvalid(), repair]));
+      await world.pass(1_000);
+      await world.settle(rows.set('yak', 1));
+    },
+  );
+
   /** Recovers from a node that has all rows of a unique index, but not the last range, which has the claims. */
   async function loseClaims(): Promise<DisasterCluster> {
     const world = await startWithRows(5);

@@ -6,6 +6,7 @@ import {
   initialProgress,
   SCHEMA_PROGRESS_RECORDS,
   SCHEMA_RECORDS,
+  schemaAwaitsRecovery,
   type SchemaFindings,
   type SchemaProgress,
   schemaProgressKey,
@@ -218,7 +219,8 @@ export class SchemaAdmin implements DirectSchemas {
       const canRetype = !isSame && owner !== undefined && [current, definition].some(affectsBinding);
       const users = canRetype ? await this.#refuseRetyping(owner, current, definition, options) : undefined;
       const record = { keyspace, definition, previous: version === undefined ? previous : current };
-      const stored = isSame ? before : await this.#record(record, before, options, users);
+      const isCurrent = isSame && !(await this.#awaitsRecovery(before, options));
+      const stored = isCurrent ? before : await this.#record(record, before, options, users);
       if (stored === undefined) continue;
       const refusal = await afterChange(APPLYING, () => this.#apply(stored, options));
       if (refusal !== undefined) throw refusal;
@@ -266,11 +268,12 @@ export class SchemaAdmin implements DirectSchemas {
 
   /** Records a new version. Undefined after a concurrent change. */
   async #record(
-    record: SchemaRecord,
+    next: SchemaRecord,
     before: Stored | undefined,
     options: CallOptions,
     users?: RecordCheck,
   ): Promise<Stored | undefined> {
+    const record = { ...next, isRecovering: (await this.#awaitsRecovery(before, options)) || undefined };
     const steps = [putRecord(record), putProgress(initialProgress(record.keyspace))];
     const revision = await this.#records.write(
       schemaRecordKey(record.keyspace),
@@ -280,6 +283,15 @@ export class SchemaAdmin implements DirectSchemas {
       users,
     );
     return revision === undefined ? undefined : { record, revision };
+  }
+
+  async #awaitsRecovery(stored: Stored | undefined, options: CallOptions): Promise<boolean> {
+    if (stored === undefined) return false;
+    return schemaAwaitsRecovery(
+      stored.record,
+      stored.revision,
+      await readRecoveredAt(this.#transport, options),
+    );
   }
 
   /** Sends a recorded version to all ranges, unless they have it. @returns the refusal of a range, after the change was undone */

@@ -42,7 +42,7 @@ import type { Ranges } from '../../range/ranges.ts';
 import { hasNext } from '../../base/cursor.ts';
 import type { Retention } from './retention.ts';
 import type { Session } from '../../base/peers/session.ts';
-import { RecoveredIndexes } from '../unique/recovered-indexes.ts';
+import { RecoveringKeyspaces } from './recovering-keyspaces.ts';
 import { KeyspaceTable, type StoredKeyspace } from './keyspace-table.ts';
 
 const JSON_TYPE = utf8('application/json');
@@ -82,7 +82,7 @@ export class Catalog implements Service {
   /** Reads follow each other, because each continues from the previous one. */
   #reading: Promise<unknown> = Promise.resolve();
   readonly #clusterMap: ClusterMap;
-  readonly #recovered: RecoveredIndexes;
+  readonly #recovered: RecoveringKeyspaces;
   #leaderZones: ReadonlyMap<KeyspaceId, string> = new Map();
   /** Applied index of `meta` that `#leaderZones` was read at. */
   #zonesAt = -1;
@@ -101,7 +101,7 @@ export class Catalog implements Service {
     this.#context = context;
     this.#ranges = ranges;
     this.#retention = retention;
-    this.#recovered = new RecoveredIndexes(context.tree, memberList);
+    this.#recovered = new RecoveringKeyspaces(context.tree, memberList);
     this.#clusterMap = new ClusterMap(context.clock, { ranges, memberList, records, isDead });
   }
 
@@ -165,7 +165,7 @@ export class Catalog implements Service {
     return this.#keyspaces.findFull(id);
   }
 
-  /** Some keyspace has limits of its own for keys or values, is full, or waits for a unique index. */
+  /** Some keyspace has limits of its own for keys or values, is full, or waits for a unique index or a schema. */
   get hasLimits(): boolean {
     return this.#keyspaces.hasLimits || this.#recovered.refusals.size > 0;
   }

@@ -30,6 +30,7 @@ import {
   selectedBlocks,
   selectedRows,
 } from './restore/backed-up-rows.ts';
+import { hasIdempotencyKeys } from './restore/idempotency-keys.ts';
 import { KeyspaceReplacement } from './restore/keyspace-replacement.ts';
 import { PrefixRestore } from './restore/prefix-restore.ts';
 import {
@@ -290,9 +291,19 @@ class RestoreRun {
     if (target.replication !== 'raft') return this.#inPlace(selection, target);
     if (mode === 'overwrite') {
       const revision = await this.#atOnce(selection, target);
-      if (revision === undefined) return this.#staged(selection, to, target, mode, system);
-      await this.#recordWritten(target, revision);
-      return revision;
+      if (revision !== undefined) {
+        await this.#recordWritten(target, revision);
+        return revision;
+      }
+      if (!isResumed && !(await hasIdempotencyKeys(world, id, signal)))
+        return this.#staged(selection, to, target, mode, system);
+      this.#options.onWarning?.(
+        `${to} is restored in place, so that it keeps its idempotency keys. Readers can see a mixture of old and restored rows meanwhile.`,
+      );
+      // An interrupted attempt can have left it, with a fence.
+      const staging = await world.client.keyspaceAdmin.describe(stagingName('restore', to), { signal });
+      if (staging !== undefined) await removeStaging(world, staging);
+      return this.#tracked(selection, target, (touched) => this.#prefix(selection, mode, target, touched));
     }
     // With a schema, a row could be refused after others have been written.
     if (!isResumed && (await currentSchema(world, id, signal)) !== undefined)
@@ -370,7 +381,7 @@ class RestoreRun {
   ): Promise<number> {
     const restore = new PrefixRestore(this.#world, selection, mode, { target, touched }, this.#options);
     const earlier = this.#from?.since === undefined ? undefined : this.#from;
-    const save = (stage: Pick<RestoreCheckpoint, 'displacedAt' | 'isWritten'>): Promise<void> =>
+    const save = (stage: Pick<RestoreCheckpoint, 'isWritten'>): Promise<void> =>
       this.#checkpoint(selection.keyspace.id, EMPTY_BYTES, {
         into: target.id,
         since: touched.since,
@@ -383,7 +394,7 @@ class RestoreRun {
     await restore.check(earlier !== undefined);
     if (earlier === undefined) await save({});
     await this.#record(target, 0);
-    const revision = await restore.write(earlier, save);
+    const revision = await restore.write(this.#id, earlier !== undefined);
     await this.#recordWritten(target, revision);
     await save({ isWritten: true });
     return revision || touched.latest();
@@ -624,7 +635,7 @@ class RestoreRun {
   async #checkpoint(
     keyspace: number,
     key: Uint8Array,
-    stage: Pick<RestoreCheckpoint, 'into' | 'isWritten' | 'since' | 'displacedAt'> = {},
+    stage: Pick<RestoreCheckpoint, 'into' | 'isWritten' | 'since'> = {},
   ): Promise<void> {
     this.#progress();
     const { part, overwrite, rollback, apiKeys, backup, fromCluster, atMs, agoMs } = this.#options;

@@ -10,6 +10,12 @@ import type { RowChange } from './row-changes.ts';
 /** A transaction ends with the row that reaches one of these. Its keys count eight times, because they have a lower limit. */
 const BATCH = { rows: 250, bytes: 1024 * 1024 } as const;
 
+/** Gives transactions idempotency keys that outlast the process, and learns their revisions. */
+interface Records {
+  toKey(): string;
+  add(revision: number): void;
+}
+
 /** Applies changes of rows in transactions, which get the claims of unique and global indexes like those of any client. */
 export class ChangeWriter {
   readonly #world: BackupWorld;
@@ -49,13 +55,13 @@ export class ChangeWriter {
     }
   }
 
-  async write(changes: AsyncIterable<RowChange>): Promise<void> {
-    for await (const batch of toBatches(changes)) await this.#writeInParts(batch);
+  async write(changes: AsyncIterable<RowChange>, records?: Records): Promise<void> {
+    for await (const batch of toBatches(changes)) await this.#writeInParts(batch, records);
   }
 
-  async #writeInParts(batch: readonly RowChange[]): Promise<void> {
+  async #writeInParts(batch: readonly RowChange[], records: Records | undefined): Promise<void> {
     try {
-      if (await this.#commit(batch)) return;
+      if (await this.#commit(batch, records)) return;
     } catch (error) {
       if (
         !hasCode(
@@ -70,22 +76,23 @@ export class ChangeWriter {
       if (batch.length === 1) this.refusal ??= error;
     }
     if (batch.length === 1) return;
-    await this.#writeInParts(batch.slice(0, batch.length >> 1));
-    await this.#writeInParts(batch.slice(batch.length >> 1));
+    await this.#writeInParts(batch.slice(0, batch.length >> 1), records);
+    await this.#writeInParts(batch.slice(batch.length >> 1), records);
   }
 
   /** False if a key that must be absent has a value. */
-  async #commit(batch: readonly RowChange[]): Promise<boolean> {
+  async #commit(batch: readonly RowChange[], records?: Records): Promise<boolean> {
     const checks = this.#onlyAbsent ? batch.map(({ key }) => ({ key, condition: Condition.absent })) : [];
     const operation = {
       kind: OpKind.transaction,
       keyspace: this.#keyspace,
       key: batch[0].key,
       transaction: { checks, success: batch.map(toStep), failure: [] },
-      idempotencyKey: utf8(uniqueName(this.#world)),
-      idempotencyScope: 'call' as const,
+      idempotencyKey: utf8(records?.toKey() ?? uniqueName(this.#world)),
+      idempotencyScope: records ? undefined : ('call' as const),
     };
     const { succeeded, revision } = await execute(this.#world, operation, this.#signal);
+    records?.add(revision);
     if (succeeded) this.revision = Math.max(this.revision, revision);
     return succeeded;
   }

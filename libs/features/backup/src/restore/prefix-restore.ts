@@ -5,7 +5,7 @@ import { retrying } from '../cluster/retry.ts';
 import type { BackupWorld, TaskOptions } from '../task.ts';
 import type { BackedUpRows } from './backed-up-rows.ts';
 import { ChangeWriter } from './change-writer.ts';
-import type { RestoreCheckpoint, RestoreMode } from './restore-request.ts';
+import type { RestoreMode } from './restore-request.ts';
 import { checkRestoredRows, currentSchema } from './restored-schemas.ts';
 import { isSameValue, listRowChanges, type RowChange } from './row-changes.ts';
 import { createStaging, removeStaging, stagingName } from './staging.ts';
@@ -13,11 +13,8 @@ import type { TouchedKeys } from './touched-keys.ts';
 import { UniqueChanges } from './unique-changes.ts';
 import { writeRows } from './write-rows.ts';
 
-/** What a later attempt must know before the next write. */
-type Progress = Pick<RestoreCheckpoint, 'displacedAt'>;
-
 /**
- * Returns the rows of one prefix of a strong keyspace in use to their state in a backup, with ordinary transactions (ADR 0081). Every
+ * Returns the rows of one prefix, which can be empty, of a strong keyspace in use to their state in a backup, with ordinary transactions (ADR 0081). Every
  * attempt compares the backup with the keyspace as it was when the first one began.
  */
 export class PrefixRestore {
@@ -29,6 +26,8 @@ export class PrefixRestore {
   readonly #options: Pick<TaskOptions, 'signal' | 'onWarning'>;
   /** The rows that have a unique value which another row has in the backup. */
   readonly #displaced = new Set<string>();
+  /** The revisions of the transactions in which the attempts have deleted them. */
+  readonly #ownDeletions: number[] = [];
   /** In the last listing, the rows that keep what clients have made of them. */
   #keptRows = 0;
 
@@ -58,7 +57,7 @@ export class PrefixRestore {
     const { formats } = await retrying(world, signal, () => world.client.cluster.status());
     if (formats < RESTORED_STEP_VERSION) {
       const detail =
-        'this restore of a prefix needs the new formats: run holdfast cluster finalize first, or restore into another keyspace';
+        'this restore needs the new formats: run holdfast cluster finalize first, or restore into another keyspace';
       throw new HoldfastError('HF_UNSUPPORTED', { detail });
     }
     if (!isResumed) await this.#checkSchema();
@@ -91,27 +90,30 @@ export class PrefixRestore {
   /**
    * Writes the changes in one transaction if they fit. Otherwise the deletions come first, and free all unique values that move.
    *
-   * @param progress of an earlier attempt; undefined: this is the first one
+   * @param restore its id, which all attempts share
    * @returns the revision of the last write; 0 if there was none
    */
-  async write(progress: Progress | undefined, save: (progress: Progress) => Promise<void>): Promise<number> {
+  async write(restore: string, isResumed: boolean): Promise<number> {
     const { id, name } = this.#target;
     const { signal, onWarning } = this.#options;
     const writer = new ChangeWriter(this.#world, id as KeyspaceId, this.#mode === 'add', signal);
-    const { displacedAt } = progress ?? {};
+    // The idempotency keys of the deletions tell a later attempt which ones were not those of clients.
+    const toKey = (): string => `${restore}/${this.#ownDeletions.length}`;
     try {
-      if (displacedAt !== undefined || !(await writer.writeAtOnce(this.#listRemaining(displacedAt)))) {
-        if ((displacedAt ?? 0) === 0) {
-          await save({ displacedAt: 0 });
-          await writer.write(this.#listDeletions(displacedAt));
-          await save({ displacedAt: await this.#touched.latest() });
-        }
-        await writer.write(this.#listPuts(displacedAt));
+      while (isResumed && this.#displaced.size > 0) {
+        const earlier = await this.#world.client.operation(toKey(), { signal });
+        if (earlier === undefined) break;
+        this.#ownDeletions.push(earlier.revision);
+      }
+      if (!(await writer.writeAtOnce(this.#listRemaining()))) {
+        const records = { toKey, add: (revision: number) => void this.#ownDeletions.push(revision) };
+        await writer.write(this.#listDeletions(), this.#displaced.size > 0 ? records : undefined);
+        await writer.write(this.#listPuts());
       }
       if (writer.refusal !== undefined) throw writer.refusal;
     } catch (cause) {
       if (!(cause instanceof HoldfastError)) throw cause;
-      if (progress === undefined && writer.revision === 0 && cause.outcome === 'not_applied') throw cause;
+      if (!isResumed && writer.revision === 0 && cause.outcome === 'not_applied') throw cause;
       const detail = `${name} may have a part of the rows (${cause.detail ?? cause.info.title}): resume the restore`;
       throw new HoldfastError(cause.code, { detail, outcome: 'unknown', retryable: cause.retryable, cause });
     }
@@ -132,7 +134,7 @@ export class PrefixRestore {
   }
 
   /** Without the keys that an earlier attempt has restored, or that a client has written or deleted before this one. */
-  async *#listRemaining(displacedAt: number | undefined): AsyncGenerator<RowChange> {
+  async *#listRemaining(): AsyncGenerator<RowChange> {
     this.#keptRows = 0;
     for await (const change of this.#listChanges()) {
       const { key, after } = change;
@@ -142,20 +144,20 @@ export class PrefixRestore {
       } else if (latest.isValue) {
         if (after === undefined || !isSameValue(latest.value, after)) this.#keptRows++;
       } else if (after !== undefined) {
-        const isOwnDeletion = displacedAt === 0 || latest.revision <= (displacedAt ?? 0);
+        const isOwnDeletion = this.#ownDeletions.includes(latest.revision);
         if (isOwnDeletion && this.#displaced.has(keyText(key))) yield { key, before: undefined, after };
         else this.#keptRows++;
       }
     }
   }
 
-  async *#listDeletions(displacedAt: number | undefined): AsyncGenerator<RowChange> {
-    for await (const { key, before, after } of this.#listRemaining(displacedAt))
+  async *#listDeletions(): AsyncGenerator<RowChange> {
+    for await (const { key, before, after } of this.#listRemaining())
       if (before !== undefined && (after === undefined || this.#displaced.has(keyText(key))))
         yield { key, before, after: undefined };
   }
 
-  async *#listPuts(displacedAt: number | undefined): AsyncGenerator<RowChange> {
-    for await (const change of this.#listRemaining(displacedAt)) if (change.after !== undefined) yield change;
+  async *#listPuts(): AsyncGenerator<RowChange> {
+    for await (const change of this.#listRemaining()) if (change.after !== undefined) yield change;
   }
 }

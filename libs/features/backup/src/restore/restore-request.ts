@@ -64,8 +64,6 @@ export interface RestoreCheckpoint {
   readonly into?: number;
   /** Of a restore into a strong keyspace in use: see {@link TouchedKeys.since}. */
   readonly since?: number | undefined;
-  /** Of a prefix: a revision after the deletion of the rows whose unique values move, and before any put; 0: they are being deleted. */
-  readonly displacedAt?: number | undefined;
   /** Of a part: the id of the keyspace that had the name of the target at first; 0: there was none. */
   readonly target?: number;
   /** The options that determine what is restored. */

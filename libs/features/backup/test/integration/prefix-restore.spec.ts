@@ -169,3 +169,37 @@ it('restores the other rows if a client takes a unique value meanwhile, and that
     await restore({ ...options, checkpoint });
     expect(await read()).toEqual(saved);
   }));
+
+it('does not take the deletion of a client for its own, however often it is resumed', () =>
+  withShop(MANY, async ({ client, shop, keys, fill, restore, read, saved }) => {
+    await fill(1);
+    let checkpoint;
+    const onCheckpoint = async (last) => void (checkpoint = last);
+    const last = keys.at(-1);
+    for (let attempt = 0; attempt < 3; attempt++) {
+      const stop = afterWrites(client, () => Promise.reject(new Error('killed')));
+      await expect(restore({ rollback: true, checkpoint, onCheckpoint })).rejects.toThrow('killed');
+      stop();
+      if (attempt === 0) expect(await shop.delete(last)).toMatchObject({ existed: true });
+    }
+    await restore({ rollback: true, checkpoint, onCheckpoint });
+    expect(await read()).toEqual({ ...saved, [last]: undefined });
+  }));
+
+it.each(['before', 'during'])(
+  'overwriting a whole keyspace keeps an idempotency key from %s the restore',
+  (when) =>
+    withShop(4, async ({ shop, fill, restore, read, saved }) => {
+      await fill(1);
+      const count = () => shop.increment('b/count', 1, { idempotencyKey: 'once' });
+      const whole = { part: { keyspace: 'shop' }, overwrite: true };
+      if (when === 'before') await count();
+      else {
+        const onCheckpoint = async ({ isWritten }) => void (isWritten && (await count()));
+        await expect(restore({ ...whole, onCheckpoint })).rejects.toThrow(/HF_CONFLICT.*try again/);
+      }
+      await restore(whole);
+      expect(await count()).toMatchObject({ value: 1, replayed: true });
+      expect(await read()).toMatchObject(saved);
+    }),
+);

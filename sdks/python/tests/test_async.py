@@ -838,6 +838,21 @@ async def test_rate_limits(db: AsyncClient, keys: Keys) -> None:
     assert [bool(await take()) for _ in range(3)] == [True, True, False]
 
 
+async def test_asks_for_counts_and_range_deletions_in_batches(keys: Keys, proxy: Proxy) -> None:
+    await keys.set("k", 1)
+    sent: list[bytes] = []
+
+    def note(request: bytes) -> bytes:
+        sent.append(request)
+        return request
+
+    proxy.rewrites = note
+    async with connect(proxy.url) as far:
+        same = far.keyspace(keys.name)
+        assert (await same.count(), await same.delete_range(prefix="")) == (1, 1)
+    assert [b"limit=" in request for request in sent if b"/keys?" in request] == [True, True]
+
+
 async def test_counts_exactly_once_however_many_responses_are_lost(keys: Keys, proxy: Proxy) -> None:
     responses = itertools.count()
     proxy.loses = lambda data: data.startswith(b"HTTP/") and next(responses) % 3 != 2

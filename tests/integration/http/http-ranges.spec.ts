@@ -178,6 +178,29 @@ describe('a listing as lines', () => {
 });
 
 describe('removing a range', () => {
+  it('removes all keys without a limit, and a retry has the same count and removes no more', async () => {
+    const { http } = cluster;
+    for (const part of ['a', 'b', 'c']) {
+      const operations = Array.from({ length: 700 }, (_, i) => ({
+        op: 'put',
+        key: `all/${part}${i}`,
+        text: '',
+      }));
+      await http.request('POST', '/v1/batch', {
+        body: JSON.stringify({ operations }),
+        headers: { 'content-type': 'application/json' },
+      });
+    }
+    const remove = async (): Promise<unknown> => {
+      const headers = { 'idempotency-key': 'remove-all' };
+      return JSON.parse((await http.request('DELETE', `${KEYS}?prefix=all/`, { headers })).body.toString());
+    };
+    expect(await remove()).toEqual({ deleted: 2100 });
+    await http.put('all/later', 'stays');
+    expect(await remove()).toEqual({ deleted: 2100 });
+    expect(await list('prefix=all/&count_only')).toMatchObject({ count: 1 });
+  });
+
   it('takes a limit, counts, and goes on at a cursor', async () => {
     const { http } = cluster;
     await fill('gone/', 30);

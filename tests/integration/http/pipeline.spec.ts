@@ -112,7 +112,7 @@ describe('POST /v1/pipeline', () => {
 
   it('lists and counts only the keys that the caller may read', async () => {
     await cluster.http.put('own/listed', '1', JSON_TYPE);
-    const queries = ['prefix=own/listed', 'prefix=own/listed&count_only', 'prefix=doc'];
+    const queries = ['prefix=own/listed', 'prefix=own/listed&count_only&limit=10', 'prefix=doc'];
     const requests = queries.map((query) => ({ ...valid, target: `${KEYS}?${query}` }));
     expect(await send(requests, await createToken('lister'))).toMatchObject([
       { status: 200, value: { rows: [{ key: 'own/listed', value: 1 }], count: 1 } },

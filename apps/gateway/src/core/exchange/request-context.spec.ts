@@ -383,6 +383,24 @@ describe('operations cost what they are', () => {
     expect(await last(`GET ${KEYS}/k`)).toContain('HF_QUOTA_EXCEEDED');
   });
 
+  it.each([`DELETE ${KEYS}?prefix=k`, `GET ${KEYS}?count_only`])(
+    'in %s, which waits for them',
+    async (head) => {
+      limits = { requestsPerSecond: 100 };
+      await start();
+      const { socket, text } = ask(head);
+      await expect.poll(() => last(`GET ${KEYS}?prefix=k&limit=1`)).toContain('HF_QUOTA_EXCEEDED');
+      const pause = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, 300));
+      await pause();
+      const before = store.operations;
+      await pause();
+      expect([store.operations, text()]).toEqual([before, '']);
+      nowMs += 60_000;
+      await expect.poll(() => store.operations).toBeGreaterThan(before);
+      socket.destroy();
+    },
+  );
+
   it('in a search for a write, which can be in any range', async () => {
     limits = { requestsPerSecond: 100 };
     await start();
@@ -431,7 +449,7 @@ describe('operations cost what they are', () => {
   it('in a count and in a listing', async () => {
     limits = { requestsPerSecond: 100 };
     await start();
-    expect(await last(`GET ${KEYS}?count_only`)).toContain('"count":1000000');
+    expect(await last(`GET ${KEYS}?count_only&limit=1000000`)).toContain('"count":1000000');
     nowMs += 8000;
     expect(await last(`GET ${KEYS}/k`)).toContain('HF_QUOTA_EXCEEDED');
   });

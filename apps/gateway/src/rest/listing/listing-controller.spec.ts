@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Operation, OpResult, OpSink, WatchHandle } from '@holdfast/client';
 import { EMPTY_BYTES, revision, utf8 } from '@holdfast/io';
 import { Consistency, HoldfastError, ScanRowsBuilder, ScanRowsReader } from '@holdfast/wire';
@@ -20,6 +21,8 @@ type Answer =
 class Script implements KeyStore {
   readonly asked: string[] = [];
   answers: Answer[] = [];
+  /** The time that each operation takes, in milliseconds. */
+  delayMs = 0;
   /** The id of the keyspace that the last operation required. */
   required: number | undefined;
 
@@ -43,6 +46,7 @@ class Script implements KeyStore {
   async execute({ key, keyspaceId }: Operation): Promise<OpResult> {
     this.required = keyspaceId;
     this.asked.push(new TextDecoder().decode(key));
+    if (this.delayMs > 0) await sleep(this.delayMs);
     const answer = this.answers.shift() ?? new HoldfastError('HF_INTERNAL');
     if (answer instanceof HoldfastError) throw answer;
     const { rows } = answer;
@@ -84,6 +88,7 @@ afterAll(() => app.close());
 beforeEach(() => {
   store.answers = [];
   store.asked.length = 0;
+  store.delayMs = 0;
 });
 
 const KEYS = '/v1/keyspaces/default/keys';
@@ -112,9 +117,9 @@ describe('a listing that meets many deleted keys', () => {
     await http.get(`${KEYS}?start=a`).expect(503);
   });
 
-  it('returns a cursor with an incomplete count', async () => {
+  it('returns a cursor with an incomplete count that has a limit', async () => {
     store.answers = [{ count: 70, resume: 'b' }, late];
-    const { body } = await http.get(`${KEYS}?start=a&count_only`).expect(200);
+    const { body } = await http.get(`${KEYS}?start=a&count_only&limit=500`).expect(200);
     expect(body).toMatchObject({ count: 70, cursor: expect.any(String) as string });
   });
 });
@@ -130,7 +135,7 @@ it.each(['end=', 'start=', 'start=&end=', 'start=a&end=', 'start=&end=b'])(
 describe('a cursor', () => {
   async function cursorOf(method: 'get' | 'delete'): Promise<string> {
     store.answers = [{ count: 1, resume: 'b' }, late];
-    const { body } = await http[method](`${KEYS}?start=a`).expect(200);
+    const { body } = await http[method](`${KEYS}?start=a&limit=100`).expect(200);
     store.answers = [{ count: 0 }];
     return (body as { readonly cursor: string }).cursor;
   }
@@ -154,7 +159,7 @@ describe('a cursor', () => {
 
   it.each(['get', 'delete'] as const)('of a %s is replaced by its position on request', async (method) => {
     store.answers = [{ count: 1, resume: 'b' }, late];
-    const { body } = await http[method](`${KEYS}?start=a&with_position`).expect(200);
+    const { body } = await http[method](`${KEYS}?start=a&limit=100&with_position`).expect(200);
     expect(body).toMatchObject({ position: { key_base64url: 'Yg', keyspace_id: 42 } });
     expect(body).not.toHaveProperty('cursor');
   });
@@ -180,6 +185,77 @@ describe('a cursor', () => {
   });
 });
 
+describe.each([
+  { name: 'count', method: 'get', path: `${KEYS}?start=a&count_only`, member: 'count', size: 200_000 },
+  { name: 'deletion', method: 'delete', path: `${KEYS}?start=a`, member: 'deleted', size: 1000 },
+] as const)('a $name without a limit', ({ method, path, member, size }) => {
+  const pages = (length: number): Answer[] =>
+    Array.from({ length }, (_, i) => ({ count: size, resume: `k${i}` }));
+
+  it('continues until it is done', async () => {
+    store.answers = [...pages(12), { count: 3 }];
+    const { body } = await http[method](path).expect(200);
+    expect(body).toMatchObject({ [member]: 12 * size + 3 });
+    expect(body).not.toHaveProperty('cursor');
+  });
+
+  it('has its deadline for each page', async () => {
+    store.answers = [...pages(4), { count: 0 }];
+    store.delayMs = 40;
+    const { body } = await http[method](path).set('holdfast-deadline-ms', '100').expect(200);
+    expect(body).toMatchObject({ [member]: 4 * size });
+    expect(store.answers).toEqual([]);
+  });
+
+  it('fails with its progress, and continues from there in batches', async () => {
+    store.answers = [...pages(2), late];
+    const { body } = await http[method](path).expect(503);
+    const outcome = method === 'get' ? 'not_applied' : 'unknown';
+    expect(body).toMatchObject({ code: 'HF_NO_QUORUM', outcome, [member]: 2 * size });
+    store.answers = [{ count: 3, resume: 'z' }, late];
+    const rest = await http[method](`${path}&cursor=${(body as { cursor: string }).cursor}`).expect(200);
+    expect(rest.body).toMatchObject({ [member]: 3, cursor: expect.any(String) as string });
+    expect(store.asked).toEqual(['a', 'k0', 'k1', 'k1', 'z']);
+  });
+
+  it('that fails after empty pages has a position, and no effect', async () => {
+    store.answers = [{ count: 0, resume: 'b' }, late];
+    const { body } = await http[method](`${path}&with_position`).expect(503);
+    expect(body).toMatchObject({ outcome: 'not_applied', [member]: 0, position: { key_base64url: 'Yg' } });
+  });
+
+  it('ends when the caller leaves', async () => {
+    store.answers = pages(1000);
+    store.delayMs = 5;
+    const leave = new AbortController();
+    const options = { method: method.toUpperCase(), signal: leave.signal };
+    const response = fetch(`${await app.getUrl()}${path}`, options).catch(() => undefined);
+    await expect.poll(() => store.asked.length).toBeGreaterThan(12);
+    leave.abort();
+    await response;
+    await expect
+      .poll(async () => {
+        const before = store.asked.length;
+        await sleep(100);
+        return store.asked.length - before;
+      })
+      .toBe(0);
+    expect(store.answers).not.toEqual([]);
+  });
+});
+
+it('the Python client of 0.1.0 counts in batches, and other programs with its HTTP library do not', async () => {
+  const count = (headers: Record<string, string>) => {
+    store.answers = [{ count: 70, resume: 'b' }, late];
+    const common = { 'user-agent': 'python-httpx/0.28.1', 'holdfast-deadline-ms': '4500' };
+    return http.get(`${KEYS}?start=a&count_only=true`).set({ ...common, ...headers });
+  };
+  await count({ 'holdfast-value-encoding': 'base64' }).expect(200);
+  await count({ 'holdfast-value-encoding': 'base64', 'user-agent': 'holdfast-kv' }).expect(200);
+  await count({ 'holdfast-value-encoding': 'base64', 'user-agent': 'curl/8.5.0' }).expect(503);
+  await count({}).expect(503);
+});
+
 describe('the removal of a part', () => {
   it('that fails halfway reports its progress, and continues from there', async () => {
     store.answers = [
@@ -200,6 +276,8 @@ describe('the removal of a part', () => {
     const { body } = await http.delete(`${KEYS}?start=a&limit=5000`).expect(503);
     expect(body).toMatchObject({
       outcome: 'unknown',
+      deleted: 1000,
+      cursor: expect.any(String) as string,
       detail: expect.stringContaining('1000 keys were deleted') as string,
     });
   });

@@ -1,6 +1,6 @@
 import { PER_OPERATION, RequireToken, scopedKey } from '@holdfast/access';
 import { type OpResult, RangeDeletionError } from '@holdfast/client';
-import { Endpoint, toHoldfastError, toProblem, Resource, RouteOptions } from '@holdfast/http';
+import { Endpoint, ExtendedError, toHoldfastError, toProblem, Resource, RouteOptions } from '@holdfast/http';
 import { count, flag, header, parameter, ref, success, text } from '@holdfast/http/openapi';
 import { copyBytes } from '@holdfast/io';
 import { Consistency, DELETE_RANGE_KEYS_MAX, HoldfastError, OpKind } from '@holdfast/wire';
@@ -23,12 +23,14 @@ import {
 import { readDeadline, repeatedSince, weakerConsistency, writeLevel } from '../../core/request-options.ts';
 import { CURSOR_SECRET } from '../../core/tokens.ts';
 import { replyWhole } from '../../core/whole-reply.ts';
+import { awaitBudget } from './await-budget.ts';
 import { LineStream } from './line-stream.ts';
 import { CURSOR, KEYSPACE_ID, SCAN_SCHEMAS, SPAN } from './listing-docs.ts';
 import { ListingExecution } from './listing-execution.ts';
 import { NDJSON } from './prefers-lines.ts';
 import {
   COUNT_KEYS_MAX,
+  type Continuation,
   DELETE_KEYS_DEFAULT,
   DELETE_KEYS_MAX,
   LIST_ROWS_DEFAULT,
@@ -57,13 +59,15 @@ export class ListingController {
       'Needs at least one parameter (`prefix=` selects every key), or `Accept: application/x-ndjson`. ' +
       `A page has up to \`limit\` rows (${LIST_ROWS_DEFAULT} by default, ${LIST_ROWS_MAX} at most) and about 4 MiB. ` +
       'With `Accept: application/x-ndjson`, rows come as lines without a limit, as fast as they are read; the last ' +
-      'line is `{"end": {"count": …}}`, and a listing without it is not complete.',
+      'line is `{"end": {"count": …}}`, and a listing without it is not complete. ' +
+      'With `count_only`, and without `limit` and `cursor`, all keys are counted and the deadline applies to each page; ' +
+      'if a later page fails, the problem has the `count` so far and a `cursor`.',
     parameters: [
       ...SPAN,
       parameter(
         'query',
         'limit',
-        `Rows at most; with \`count_only\`, keys counted at most (${COUNT_KEYS_MAX} by default).`,
+        `Rows at most; with \`count_only\`, keys counted at most (by default all, or ${COUNT_KEYS_MAX} with a cursor).`,
         count(COUNT_KEYS_MAX),
       ),
       parameter('query', 'reverse', 'From the last key to the first.', flag),
@@ -104,18 +108,22 @@ export class ListingController {
     operationId: 'deleteKeys',
     summary: 'Delete a part of a keyspace',
     description:
-      'The keys are deleted in parts. Each part is atomic, the whole is not. Repeat with `cursor` until it is absent; when a ' +
-      'part fails, the response has the progress so far. With an `Idempotency-Key`, part i has the key `<key>#<i>`. Needs one of `prefix`, `start` and `end`; ' +
+      'The keys are deleted in parts. Each part is atomic, the whole is not. Without `limit` and `cursor`, all keys are deleted ' +
+      'and the deadline applies to each part; if a later part fails, the problem has the number `deleted` so far and a `cursor`. ' +
+      'With either, the request is one batch: repeat it with `cursor` until that is absent. ' +
+      'With an `Idempotency-Key`, part i has the key `<key>#<i>`. Needs one of `prefix`, `start` and `end`; ' +
       'only `prefix` can be empty.',
     parameters: [
       ...SPAN,
       ...WRITE_LEVEL,
       ...IDEMPOTENCY,
       KEYSPACE_ID,
-      parameter('query', 'limit', 'Keys removed at most.', {
-        ...count(DELETE_KEYS_MAX),
-        default: DELETE_KEYS_DEFAULT,
-      }),
+      parameter(
+        'query',
+        'limit',
+        `Keys removed at most (by default all, or ${DELETE_KEYS_DEFAULT} with a cursor).`,
+        count(DELETE_KEYS_MAX),
+      ),
     ],
     responses: {
       ...WRITE_PROBLEMS,
@@ -142,7 +150,7 @@ export class ListingController {
   ): Promise<void> {
     const { headers, raw } = request;
     const wanted = readDeleteRequest(raw.url ?? '', await this.cursors.cipher());
-    const { start, end, limit, position } = wanted;
+    const { start, end, isBatch, limit, position } = wanted;
     const level = writeLevel(wanted, headers);
     const since = repeatedSince(headers);
     const granted = client.openInterval(OpKind.deleteRange, wanted.keyspace, start, end);
@@ -157,15 +165,16 @@ export class ListingController {
     let servedLevel: Consistency = Consistency.strong;
     let keyspaceId = position?.keyspaceId ?? readKeyspaceId(headers['holdfast-keyspace-id']);
     let from: Uint8Array | undefined = position?.key ?? start;
+    const continuation = (): Continuation | undefined =>
+      from === undefined ? undefined : wanted.continuationAt({ revision: 0, keyspaceId, key: from });
     for (let part = 0; from !== undefined && deleted < limit; part++) {
-      const leftMs = Math.floor(endsAtMs - performance.now());
-      // Deleted keys stay deleted: the response has the progress, also when a later part fails.
-      if (leftMs < 1 && part > 0) break;
-      exchange.throwIfEnded();
-      // Each key costs an operation: a caller beyond its limits continues later with the cursor.
-      if (part > 0 && exchange.debtMs > 0) break;
+      const leftMs = isBatch ? Math.floor(endsAtMs - performance.now()) : waitMs;
+      // Each key costs an operation. Beyond the limits of the caller, a batch ends and a whole deletion waits.
+      if (isBatch && part > 0 && (leftMs < 1 || exchange.debtMs > 0)) break;
       let result: OpResult;
       try {
+        exchange.throwIfEnded();
+        if (!isBatch && part > 0) await awaitBudget(exchange);
         result = await granted.execute({
           kind: OpKind.deleteRange,
           keyspaceId,
@@ -182,10 +191,11 @@ export class ListingController {
           deadlineMs: Math.max(1, leftMs),
         });
       } catch (error) {
-        if (deleted === 0 || !(error instanceof HoldfastError)) throw error;
-        // A successful response has the exact number of deleted keys.
-        if (error.outcome !== 'not_applied') throw new RangeDeletionError(deleted, error);
-        break;
+        if (part === 0 || !(error instanceof HoldfastError)) throw error;
+        // Deleted keys stay deleted, so every response has the progress. A successful one has their exact number.
+        if (isBatch && deleted > 0 && error.outcome === 'not_applied') break;
+        const failure = deleted === 0 ? error : new RangeDeletionError(deleted, error);
+        throw new ExtendedError(failure, { deleted, ...continuation() });
       }
       keyspaceId = result.keyspaceId ?? keyspaceId;
       deleted += result.count;
@@ -201,8 +211,9 @@ export class ListingController {
       : servedText(level.consistency, { servedLevel, stalenessMs: 0, role: 'follower' });
     reply.header('holdfast-consistency', served).header('holdfast-revision', String(revision));
     if (replayed) reply.header('idempotent-replayed', 'true');
-    const rest = from === undefined ? '' : wanted.continuationAt({ revision: 0, keyspaceId, key: from });
-    void reply.header('content-type', 'application/json').send(`{"deleted":${deleted}${rest}}`);
+    void reply
+      .header('content-type', 'application/json')
+      .send(JSON.stringify({ deleted, ...continuation() }));
   }
 }
 

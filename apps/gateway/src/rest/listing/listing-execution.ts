@@ -1,5 +1,6 @@
 import { PER_OPERATION } from '@holdfast/access';
 import type { OpResult } from '@holdfast/client';
+import { ExtendedError } from '@holdfast/http';
 import { COUNT_ROWS_MAX, HoldfastError, OpKind, SCAN_BYTES_MAX } from '@holdfast/wire';
 import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
 import type { ApiRequest } from '../../core/exchange/api-request.ts';
@@ -7,6 +8,7 @@ import { MemoryRefusal } from '../../core/exchange/held-bytes.ts';
 import { getRequestContext, type RequestContext } from '../../core/exchange/request-context.ts';
 import { readDeadline, wantsBase64 } from '../../core/request-options.ts';
 import { servedText } from '../keys/key-reply.ts';
+import { awaitBudget } from './await-budget.ts';
 import { Listing } from './listing.ts';
 import { NDJSON, prefersLines } from './prefers-lines.ts';
 import {
@@ -59,6 +61,12 @@ export class ListingExecution {
     return !this.wanted.countOnly && prefersLines(this.#request.headers.accept);
   }
 
+  /** The response is a count of all keys, which can take any time. */
+  get countsAll(): boolean {
+    const { countOnly, isBatch } = this.wanted;
+    return countOnly && !isBatch && !isFirstPythonClient(this.#request.headers);
+  }
+
   /** The header fields that describe what has been read. They are names and values, alternating. */
   get fields(): string[] {
     const { listing, wanted } = this;
@@ -70,7 +78,10 @@ export class ListingExecution {
   /** The response that is one JSON document. The exchange has reserved the memory of its rows. @throws HoldfastError */
   async readWhole(): Promise<{ readonly fields: readonly string[]; readonly body: Buffer }> {
     const endsAtMs = performance.now() + this.deadlineMs;
-    const body = await (this.wanted.countOnly ? this.#count(endsAtMs) : this.#readPage(endsAtMs));
+    let body: Buffer;
+    if (this.countsAll) body = await this.#countAll();
+    else if (this.wanted.countOnly) body = await this.#countBatch(endsAtMs);
+    else body = await this.#readPage(endsAtMs);
     return { fields: [...this.fields, 'Content-Type', 'application/json'], body };
   }
 
@@ -85,7 +96,8 @@ export class ListingExecution {
   /** The final members of a response with `count` rows, without braces. */
   formatTail(count: number, position = this.listing.position): string {
     const { revision } = this.listing;
-    const rest = position === undefined ? '' : this.wanted.continuationAt(position);
+    const rest =
+      position === undefined ? '' : `,${JSON.stringify(this.wanted.continuationAt(position)).slice(1, -1)}`;
     return `"count":${count}${revision > 0 ? `,"revision":${revision}` : ''}${rest}`;
   }
 
@@ -122,7 +134,7 @@ export class ListingExecution {
     return Buffer.concat([PAGE_HEAD, ...pieces, Buffer.from(`],${this.formatTail(count, position)}}`)]);
   }
 
-  async #count(endsAtMs: number): Promise<Buffer> {
+  async #countBatch(endsAtMs: number): Promise<Buffer> {
     const { listing } = this;
     const { limit = COUNT_KEYS_MAX } = this.wanted;
     let count = 0;
@@ -135,4 +147,43 @@ export class ListingExecution {
     }
     return Buffer.from(`{${this.formatTail(count)}}`);
   }
+
+  /** The deadline applies to each page. @throws ExtendedError with the progress, after the first page */
+  async #countAll(): Promise<Buffer> {
+    const { listing, deadlineMs } = this;
+    let count = 0;
+    let hasBegun = false;
+    let paid = { count, atMs: performance.now() };
+    try {
+      while (!listing.complete) {
+        // The caller pays after as much work as one batch can do, so it waits no more often than with batches.
+        if (count - paid.count >= COUNT_KEYS_MAX || performance.now() - paid.atMs >= deadlineMs) {
+          await awaitBudget(this.#exchange);
+          paid = { count, atMs: performance.now() };
+        }
+        const endsAtMs = performance.now() + deadlineMs;
+        const page = await listing.next({ rows: COUNT_ROWS_MAX, bytes: SCAN_BYTES_MAX, endsAtMs });
+        this.#exchange.spendOperations(page.count / PER_OPERATION.counted);
+        count += page.count;
+        hasBegun = true;
+      }
+    } catch (error) {
+      const { position } = listing;
+      if (!hasBegun || position === undefined || !(error instanceof HoldfastError)) throw error;
+      throw new ExtendedError(error, { count, ...this.wanted.continuationAt(position) });
+    }
+    return Buffer.from(`{${this.formatTail(count)}}`);
+  }
+}
+
+/**
+ * The Python client of 0.1.0 counts without a `limit`, follows cursors, and gives up on a response after its deadline,
+ * so it needs batches. It is known by its user agents, its deadline, and an encoding for values that a count does not have.
+ */
+function isFirstPythonClient(headers: ApiRequest['headers']): boolean {
+  return (
+    /^(python-httpx\/|holdfast-kv$)/.test(headers['user-agent'] ?? '') &&
+    headers['holdfast-deadline-ms'] !== undefined &&
+    headers['holdfast-value-encoding'] !== undefined
+  );
 }

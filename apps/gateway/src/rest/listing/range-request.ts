@@ -9,10 +9,10 @@ import { decodeCursor, encodeCursor, type Position } from './cursor.ts';
 /** Maximum number of rows of one JSON page. */
 export const LIST_ROWS_MAX = 1000;
 export const LIST_ROWS_DEFAULT = 100;
-/** Maximum number of keys that one request deletes. */
+/** Maximum number of keys that one batch of a deletion removes. */
 export const DELETE_KEYS_MAX = 10_000;
 export const DELETE_KEYS_DEFAULT = 1000;
-/** Maximum number of keys that one request counts. */
+/** Maximum number of keys that one batch of a count has. */
 export const COUNT_KEYS_MAX = 1_000_000;
 
 const BOUNDS = ['prefix', 'start', 'end', 'key_encoding', 'limit', 'cursor', 'with_position'];
@@ -47,7 +47,14 @@ export interface Span {
   readonly keysAsBase64: boolean;
 }
 
+/** The member of a response that says where it continues. */
+export type Continuation =
+  | { readonly cursor: string }
+  | { readonly position: { readonly key_base64url: string; readonly keyspace_id: number } };
+
 export interface ListRequest extends Span {
+  /** The query has a `limit` or a `cursor`, so a count may stop before the end. */
+  readonly isBatch: boolean;
   readonly limit: number | undefined;
   readonly reverse: boolean;
   readonly keysOnly: boolean;
@@ -57,8 +64,7 @@ export interface ListRequest extends Span {
   readonly level: ReadLevel;
   /** The position of the given cursor. */
   readonly position: Position | undefined;
-  /** The member of a response that says where it continues, after a comma. */
-  continuationAt(position: Position): string;
+  continuationAt(position: Position): Continuation;
 }
 
 /**
@@ -103,6 +109,7 @@ export function readListRequest(
   if (position !== undefined) checkRevision(position, level);
   return {
     ...span,
+    isBatch: asksForBatch(query),
     limit: query.has('limit') ? query.count('limit', 1, max) : undefined,
     reverse,
     keysOnly,
@@ -117,9 +124,12 @@ export function readListRequest(
 export interface DeleteRequest extends Span {
   /** As it was sent. */
   readonly consistency: string | undefined;
+  /** The query has a `limit` or a `cursor`, so the deletion may stop before the end. */
+  readonly isBatch: boolean;
+  /** Infinite unless it is a batch. */
   readonly limit: number;
   readonly position: Position | undefined;
-  continuationAt(position: Position): string;
+  continuationAt(position: Position): Continuation;
 }
 
 /** Parses `DELETE /v1/keyspaces/{ks}/keys?…`. @throws HoldfastError like {@link readListRequest}. */
@@ -141,13 +151,19 @@ export function readDeleteRequest(target: string, cipher: CursorCipher): DeleteR
   }
   const listing = encodeListing(span, 'delete');
   const cursor = query.text('cursor');
+  const isBatch = asksForBatch(query);
   return {
     ...span,
     consistency: query.text('consistency'),
-    limit: query.count('limit', DELETE_KEYS_DEFAULT, DELETE_KEYS_MAX),
+    isBatch,
+    limit: isBatch ? query.count('limit', DELETE_KEYS_DEFAULT, DELETE_KEYS_MAX) : Number.POSITIVE_INFINITY,
     position: cursor === undefined ? undefined : decodeCursor(cipher, listing, cursor),
     continuationAt: createContinuation(query, cipher, listing),
   };
+}
+
+function asksForBatch(query: Query): boolean {
+  return query.has('limit') || query.has('cursor');
 }
 
 /** Parses the bounds of a query. @throws HoldfastError like {@link readListRequest}. */
@@ -194,13 +210,13 @@ function createContinuation(
   query: Query,
   cipher: CursorCipher,
   listing: Uint8Array,
-): (position: Position) => string {
+): (position: Position) => Continuation {
   const withPosition = query.flag('with_position');
   return (position) => {
-    if (!withPosition) return `,"cursor":"${encodeCursor(cipher, listing, position)}"`;
+    if (!withPosition) return { cursor: encodeCursor(cipher, listing, position) };
     // The key is within the bounds of the request, all of which the caller may read.
     const key = Buffer.from(position.key).toString('base64url');
-    return `,"position":{"key_base64url":"${key}","keyspace_id":${position.keyspaceId}}`;
+    return { position: { key_base64url: key, keyspace_id: position.keyspaceId } };
   };
 }
 

@@ -129,7 +129,10 @@ async function executeStatements(request: PipelinedRequest, secret: CursorSecret
 
 async function executeListing(request: PipelinedRequest, secret: CursorSecret): Promise<void> {
   if (prefersLines(request.headers.accept)) return request.sendAlone();
-  const { fields, body } = await (await ListingExecution.create(request, secret)).readWhole();
+  const execution = await ListingExecution.create(request, secret);
+  // It would keep the pipeline open for any time.
+  if (execution.countsAll) return request.sendAlone();
+  const { fields, body } = await execution.readWhole();
   // From here on, the pipeline reserves the memory of the rows.
   getRequestContext(request).giveBackAll();
   request.sendResult(fields, body, 'not_applied');

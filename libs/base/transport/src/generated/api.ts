@@ -28,14 +28,21 @@ export type Problem = {
     } | undefined;
     /** A list of statements: the position of the one that has failed, from 0. */
     readonly statement?: number | undefined;
-    /** With `statement`: the rows that it would have changed, or has found. */
+    /** With `statement`: the rows that it would have changed, or has found. A count of keys: those counted so far. */
     readonly count?: number | undefined;
+    /** A range deletion: the keys that are certainly deleted. */
+    readonly deleted?: number | undefined;
     /** If a row of a statement has failed: the rows and their reasons, as in the `changes` of a result. */
     readonly changes?: {
         [key: string]: unknown;
     } | undefined;
-    /** A change in batches: continues at the batch that has failed, with a new idempotency key. */
+    /** A change in batches: continues at the batch that has failed, with a new idempotency key. Likewise for a count or a deletion of keys. */
     readonly cursor?: string | undefined;
+    /** With `with_position`, in place of `cursor`. */
+    readonly position?: {
+        readonly keyBase64url: string;
+        readonly keyspaceId: number;
+    } | undefined;
     /** A value that violates a schema: the JSON pointer into the value, the keyword, and what it requires. */
     readonly violation?: {
         readonly pointer: string;
@@ -934,7 +941,7 @@ export type ListKeysQuery = {
     readonly cursor?: string | undefined;
     /** A response has a `position` in place of its `cursor`. */
     readonly withPosition?: boolean | undefined;
-    /** Rows at most; with `count_only`, keys counted at most (1000000 by default). From 1 to 1,000,000. */
+    /** Rows at most; with `count_only`, keys counted at most (by default all, or 1000000 with a cursor). From 1 to 1,000,000. */
     readonly limit?: number | undefined;
     /** From the last key to the first. */
     readonly reverse?: boolean | undefined;
@@ -969,7 +976,7 @@ export type DeleteKeysQuery = {
     readonly withPosition?: boolean | undefined;
     /** In a leaderless keyspace: how many replicas must have the write on disk. Default: the level of the keyspace. */
     readonly consistency?: 'one' | 'quorum' | 'all' | undefined;
-    /** Keys removed at most. From 1 to 10,000. Default 1000. */
+    /** Keys removed at most (by default all, or 1000 with a cursor). From 1 to 10,000. */
     readonly limit?: number | undefined;
 };
 

@@ -27,6 +27,11 @@ describe('the request for an interval', () => {
     ).toBe('/v1/keyspaces/users/keys?key_encoding=base64url&with_position&limit=2&reverse&keys_only');
   });
 
+  it('always asks for a batch of a count or a deletion', () => {
+    expect(target({ ...remove, limit: 0 })).toContain('&limit=1000');
+    expect(target({ ...scan, countOnly: true, limit: 0 })).toContain('&limit=1000000');
+  });
+
   it('asks by name for the removal of everything', () => {
     expect(target({ ...remove, key: utf8(''), endKey: utf8('') })).toContain('prefix=&limit=1000');
     expect(restRequest(remove, 1000).method).toBe('DELETE');

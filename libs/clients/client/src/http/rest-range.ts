@@ -1,12 +1,18 @@
 import { EMPTY_BYTES, base64Url, fromBase64 } from '@holdfast/io';
 import { JsonReader } from '@holdfast/json';
 import type { Operation } from '@holdfast/transport';
-import { COUNT_ROWS_MAX, HoldfastError, OpKind, ScanRowsBuilder } from '@holdfast/wire';
+import {
+  COUNT_ROWS_MAX,
+  DELETE_RANGE_KEYS_MAX,
+  HoldfastError,
+  OpKind,
+  ScanRowsBuilder,
+} from '@holdfast/wire';
 import { readShownRow } from './rest-value.ts';
 
 /** Most rows in one page of a gateway. */
 const PAGE_ROWS_MAX = 1000;
-/** Most keys that a gateway counts in one request. */
+/** Most keys that a gateway counts in one batch. */
 const COUNT_KEYS_MAX = 1_000_000;
 
 /** The query of a listing, a count or a deletion, without its consistency. */
@@ -23,7 +29,8 @@ export function rangeQuery(operation: Operation): string[] {
   if (kind === OpKind.deleteRange) {
     // All keys must be requested explicitly, so that a forgotten bound does not delete a whole keyspace.
     if (key.length + endKey.length === 0) query.push('prefix=');
-    if (limit > 0) query.push(`limit=${limit}`);
+    // Without a limit, the gateway would continue to the end, beyond the deadline of this step.
+    query.push(`limit=${limit === 0 ? DELETE_RANGE_KEYS_MAX : limit}`);
     return query;
   }
   if (operation.pinned === false && (operation.revision ?? 0) === 0) query.push('snapshot=false');

@@ -100,8 +100,10 @@ const PROBLEM: Json = {
     },
     count: {
       type: 'integer',
-      description: 'With `statement`: the rows that it would have changed, or has found.',
+      description:
+        'With `statement`: the rows that it would have changed, or has found. A count of keys: those counted so far.',
     },
+    deleted: { type: 'integer', description: 'A range deletion: the keys that are certainly deleted.' },
     changes: {
       type: 'object',
       additionalProperties: true,
@@ -110,7 +112,14 @@ const PROBLEM: Json = {
     },
     cursor: {
       type: 'string',
-      description: 'A change in batches: continues at the batch that has failed, with a new idempotency key.',
+      description:
+        'A change in batches: continues at the batch that has failed, with a new idempotency key. Likewise for a count or a deletion of keys.',
+    },
+    position: {
+      type: 'object',
+      description: 'With `with_position`, in place of `cursor`.',
+      required: ['key_base64url', 'keyspace_id'],
+      properties: { key_base64url: { type: 'string' }, keyspace_id: { type: 'integer' } },
     },
     violation: {
       type: 'object',

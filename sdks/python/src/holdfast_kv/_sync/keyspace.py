@@ -291,7 +291,10 @@ class Keyspace(Generic[T]):
         checked = given(options, CountOptions)
         total, cursor = 0, None
         while True:
-            left = None if limit is None else min(_COUNT_KEYS_MAX, positive("limit", limit) - total)
+            # Without a limit, the gateway would continue to the end, beyond the deadline of this request.
+            left = (
+                _COUNT_KEYS_MAX if limit is None else min(_COUNT_KEYS_MAX, positive("limit", limit) - total)
+            )
             request = listing_request(self.name, checked, count_only=True, cursor=cursor, limit=left)
             page = (self._transport.send(request, shapes.COUNT)).json
             total, cursor = total + page["count"], page.get("cursor")

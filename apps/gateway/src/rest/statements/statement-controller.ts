@@ -56,7 +56,7 @@ export class StatementController {
       markAdministrative(request, keyspace),
     );
     // Until the first page is complete, a failure can be reported by the status.
-    const page = await statement.fetchPage();
+    const page = await statement.fetchFirstRows();
     const exchange = getRequestContext(request);
     if (statement.wantsLines) return stream(statement, page, exchange, reply);
     const response = statement.formatResponse(page);

@@ -8,11 +8,12 @@ import {
   sumOfChanges,
 } from '@holdfast/client';
 import { ExtendedError } from '@holdfast/http';
-import type { HoldfastError, Outcome } from '@holdfast/wire';
+import { HoldfastError, type Outcome } from '@holdfast/wire';
 import type { z } from 'zod';
 import type { CursorSecret } from '../../core/cursors/cursor-secret.ts';
 import { getRequestContext, type RequestContext } from '../../core/exchange/request-context.ts';
 import { readIdempotency } from '../../core/idempotency.ts';
+import { awaitBudget } from '../listing/await-budget.ts';
 import { NDJSON, prefersLines } from '../listing/prefers-lines.ts';
 import { readDeadline, readLevel, type ReadQuery } from '../../core/request-options.ts';
 import { SealedReads } from '../transactions/sealed-reads.ts';
@@ -48,6 +49,8 @@ export class StatementExecution {
   readonly wantsLines: boolean;
   readonly #exchange: RequestContext;
   readonly #parts: StatementParts;
+  /** The caller waits for as long as the work takes: it has neither asked for pages nor set a deadline. */
+  readonly #waitsForRows: boolean;
   #changes: ChangedRows | undefined;
   /** That of the page that was begun last. */
   #cursor: string | undefined;
@@ -85,12 +88,42 @@ export class StatementExecution {
     this.wantsLines = prefersLines(request.headers.accept);
     this.#exchange = getRequestContext(request);
     this.#parts = parts;
+    const { rowsMax, cursor, transaction } = parts.wanted;
+    this.#waitsForRows =
+      !this.wantsLines &&
+      (rowsMax ?? cursor ?? transaction ?? request.headers['holdfast-deadline-ms']) === undefined;
   }
 
   /** Whether the response ends with the first page. With a limit, the caller requests each page. In a transaction, it needs the reads of each. */
   get hasOnePage(): boolean {
     const { rowsMax, transaction } = this.#parts.wanted;
     return !this.wantsLines || (rowsMax ?? transaction) !== undefined;
+  }
+
+  /**
+   * As {@link fetchPage}, but it passes over the empty pages of a SELECT if the caller waits, so that an aggregate has its result. The
+   * deadline applies to each page.
+   *
+   * @throws HoldfastError, after the first page with the cursor of the one that has failed
+   */
+  async fetchFirstRows(): Promise<StatementPage> {
+    const { runner, wanted, cursors } = this.#parts;
+    let page = await this.fetchPage();
+    if (!this.#waitsForRows || page.columns === undefined || page.changes !== undefined) return page;
+    while (page.rows.length === 0 && page.cursor !== undefined) {
+      const { cursor, warnings } = page;
+      try {
+        await awaitBudget(this.#exchange);
+        page = await runner.page({ ...wanted, cursor });
+      } catch (error) {
+        throw error instanceof HoldfastError
+          ? new ExtendedError(error, { cursor: cursors.seal(cursor) })
+          : error;
+      }
+      page = { ...page, warnings: warnings ?? page.warnings };
+      this.#exchange.spendOperations(page.rows.length / PER_OPERATION.returned);
+    }
+    return page;
   }
 
   /**

@@ -36,7 +36,7 @@ export type Problem = {
     readonly changes?: {
         [key: string]: unknown;
     } | undefined;
-    /** A change in batches: continues at the batch that has failed, with a new idempotency key. Likewise for a count or a deletion of keys. */
+    /** A change in batches: continues at the batch that has failed, with a new idempotency key. Likewise for an aggregate, and for a count or a deletion of keys. */
     readonly cursor?: string | undefined;
     /** With `with_position`, in place of `cursor`. */
     readonly position?: {

@@ -113,7 +113,7 @@ const PROBLEM: Json = {
     cursor: {
       type: 'string',
       description:
-        'A change in batches: continues at the batch that has failed, with a new idempotency key. Likewise for a count or a deletion of keys.',
+        'A change in batches: continues at the batch that has failed, with a new idempotency key. Likewise for an aggregate, and for a count or a deletion of keys.',
     },
     position: {
       type: 'object',

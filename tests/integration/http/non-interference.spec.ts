@@ -94,7 +94,7 @@ function generateStatements(random: Prng, hidden: string): readonly string[] {
   ]);
 }
 
-/** Each names a visible key and a hidden one. The changes only run inside a transaction, which is never committed. */
+/** Each names a visible key or unique value, and a hidden one. The changes only run inside a transaction, which is never committed. */
 function listKeyStatements(hidden: string): readonly string[] {
   const named = `_key IN ('a/1', '${hidden}1')`;
   return [
@@ -105,6 +105,8 @@ function listKeyStatements(hidden: string): readonly string[] {
     `UPDATE staff SET pay = pay + 1 WHERE _key = '${hidden}1'`,
     `DELETE FROM staff WHERE ${named} AND pay >= 0`,
     `INSERT INTO staff (_key, pay) VALUES ('${hidden}1', 0) ON CONFLICT DO UPDATE SET pay = pay + 1 WHERE pay > 5`,
+    `INSERT INTO staff (_key, mail) VALUES ('a/new', '${hidden}0'), ('c/new', 'a/0') ON CONFLICT (mail) DO UPDATE SET pay = pay + 1 RETURNING _key, pay`,
+    `INSERT INTO staff (_key, mail) VALUES ('a/new', '${hidden}0') ON CONFLICT DO NOTHING`,
   ];
 }
 

@@ -10,6 +10,7 @@ import { afterAll, beforeAll, expect, it, type TestContext } from 'vitest';
 import { type QueueServer, startPostgres } from '../../framework/queue-servers.ts';
 import { EnginePair } from './engine-pair.ts';
 import { COLUMNS, type Statement, StatementGenerator } from './statement-generator.ts';
+import { drawUpsert, UPSERT_COLUMNS, UPSERT_INDEXES } from './upsert-generator.ts';
 import { drawStatement, TYPED_COLUMNS, TYPED_ROWS } from './wrong-statements.ts';
 
 const PAGE = join(import.meta.dirname, '../../../docs/reference/sql.md');
@@ -123,6 +124,48 @@ it('refuses what PostgreSQL refuses, and gives no other answer', async (context)
   }
   expect(Math.min(counts.wrong, counts.answered)).toBeGreaterThan(STATEMENTS / 2);
   expect(counts.refusedAlone).toBeLessThan(counts.answered / 3);
+});
+
+it('upserts have the results and the errors of PostgreSQL, alone and in lists', async (context) => {
+  await using engines = await openEngines(context);
+  const { holdfast, postgres } = engines;
+  await engines.createTable('members', UPSERT_COLUMNS);
+  await postgres.query('ALTER TABLE members ADD PRIMARY KEY (_key)');
+  for (const bound of ['h', 'p']) await holdfast.cluster.split('members', bound);
+  for (const [i, index] of UPSERT_INDEXES.entries()) {
+    const text = `CREATE UNIQUE INDEX u${i} ON members ${index}`;
+    await Promise.all([postgres.query(text), holdfast.query(text)]);
+  }
+  const format = (rows: readonly object[]): string =>
+    JSON.stringify(
+      rows.map((row) => ['_key', 'n', 'via'].map((name) => String(Reflect.get(row, name) ?? null))),
+    );
+  const random = new Prng(SEED);
+  const columns = Object.keys(UPSERT_COLUMNS).join().replace('active', 'active::text AS active');
+  const endings = new Set<string>();
+  for (let i = 0; i < STATEMENTS; i++) {
+    const text = i % 12 === 11 ? 'DELETE FROM members WHERE n <> 2' : drawUpsert(random);
+    const expected = await postgres.query<object>(text).then(
+      ({ rows }) => format(rows),
+      (error: unknown) => String((error as pg.DatabaseError).code),
+    );
+    const own =
+      i % 2 === 0
+        ? holdfast.query<object>(text).all()
+        : holdfast.transact([text]).then(({ results }) => results[0].rows);
+    const actual = await own.then(format, (error: unknown) => {
+      if (!(error instanceof HoldfastError)) throw error;
+      return error.code;
+    });
+    // A statement can have several faults, of which each engine reports one.
+    if (expected.startsWith('[')) expect(actual, text).toBe(expected);
+    else expect(['HF_NOT_UNIQUE', 'HF_PRECONDITION_FAILED', 'HF_QUERY_INVALID'], text).toContain(actual);
+    endings.add(expected.startsWith('[') ? 'rows' : expected);
+    const tables = await engines.run({ text: `SELECT _key, ${columns} FROM members` });
+    expect(tables.actual, text).toEqual(tables.expected);
+  }
+  // A duplicate, a row that is affected twice, and a target without an index.
+  if (STATEMENTS >= 1000) expect(endings).toEqual(new Set(['rows', '23505', '21000', '42P10']));
 });
 
 /** The statement that shows the result of an example in the table of differences. */

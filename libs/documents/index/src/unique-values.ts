@@ -1,4 +1,4 @@
-import { concatBytes, keyText, pureKernels } from '@holdfast/io';
+import { concatBytes, decodeUtf8, keyText, pureKernels } from '@holdfast/io';
 import { Char, nextItem, skipSpace, skipValue } from '@holdfast/json';
 import type { Collation } from './collation.ts';
 import type { IndexDefinition } from './definition.ts';
@@ -72,6 +72,21 @@ export class UniqueValues {
       values = values === undefined ? own : combinations(values, own);
     }
     return values !== undefined && values.length > UNIQUE_VALUES_MAX ? undefined : (values ?? NONE);
+  }
+
+  /** For each field, the JSON text of its value or those of its elements. Undefined unless {@link of} returns values. */
+  listOperands(source: Uint8Array | IndexedDocument): readonly (readonly string[])[] | undefined {
+    const document = this.#paths.open(source);
+    if ((this.of(document) ?? NONE).length === 0) return undefined;
+    return this.#fields.map((field) => {
+      const [json, start, end] = [document.json(field), document.start(field), document.end(field)];
+      const read = (from: number, to: number): string => decodeUtf8(json.subarray(from, to)) ?? 'null';
+      if (json[start] !== Char.openArray) return [read(start, end)];
+      const texts = new Set<string>();
+      for (let at = skipSpace(json, start + 1, end); json[at] !== Char.closeArray; at = nextItem(json, at))
+        if (json[at] !== Char.lowerN) texts.add(read(at, skipValue(json, at, end, 0)));
+      return [...texts];
+    });
   }
 
   /** The distinct values of one field; at most one more than the limit. */

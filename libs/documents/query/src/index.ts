@@ -29,6 +29,7 @@ export { EXPIRING_ROW } from './change/inserted-rows.ts';
 export { findChangedKeyspaces, listUsedKeys } from './change/used-keys.ts';
 export { planStatement } from './change/plan-statement.ts';
 export { ConditionCompiler } from './coordinator/condition-compiler.ts';
+export type { UniqueIndex, UniqueIndexes } from './change/conflict-target.ts';
 export type { GlobalIndexes } from './coordinator/global-lookup.ts';
 export { type CoordinatorOptions, QueryCoordinator } from './coordinator/query-coordinator.ts';
 export { encodeStatementCursor } from './coordinator/statement-cursor.ts';

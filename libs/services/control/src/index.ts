@@ -29,6 +29,7 @@ export type { KeyspaceRepair, ReplicaState } from './keyspaces/leaderless-replic
 export { type CallRecordRow, type CallOutcome, type RecordedCall, RecordedCalls } from './recorded-calls.ts';
 export type { SkipEntryOptions } from './replicas/skip-entry.ts';
 export { type ComparedRows, type ReplicaDigest, Replicas } from './replicas/replicas.ts';
+export { UniqueIndexReader } from './indexes/unique-indexes.ts';
 export { CachedGlobalIndexes } from './indexes/global-indexes.ts';
 export { SchemaAdmin } from './schemas/schema-admin.ts';
 export { toSchemaText } from './schemas/schema-text.ts';

@@ -6,6 +6,7 @@
 import { LEASES_KEYSPACE } from '@holdfast/catalog';
 import {
   CachedGlobalIndexes,
+  UniqueIndexReader,
   ClusterAdmin,
   type DirectCluster,
   type DirectIndexes,
@@ -95,7 +96,8 @@ export class DirectClient extends Client {
   constructor(options: ClientOptions) {
     const { clock, random } = options;
     const { transport, coordinator, keyspaceAdmin, schemas } = createPipeline(options);
-    const indexAdmin = new IndexAdmin(transport, keyspaceAdmin);
+    const uniqueIndexes = new UniqueIndexReader(transport);
+    const indexAdmin = new IndexAdmin(transport, keyspaceAdmin, () => uniqueIndexes.clear());
     const schemaAdmin = new SchemaAdmin(transport, keyspaceAdmin, {
       cache: schemas,
       listRetypedFeeds: (...request) => coordinator.listRetypedFeeds(...request),
@@ -104,6 +106,7 @@ export class DirectClient extends Client {
     const statements = new IndexStatements(
       new QueryCoordinator(transport, clock, {
         indexes: new CachedGlobalIndexes(transport),
+        uniqueIndexes,
         schemas,
         committer: new ChangeRunner(transport, random),
       }),

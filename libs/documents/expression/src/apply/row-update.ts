@@ -96,18 +96,24 @@ export class RowUpdater {
     this.#view = new RowView(fields);
   }
 
-  /** @returns undefined if the condition is not true for the row @throws FieldError, CostError, and what `checkDeadline` throws */
+  /**
+   * @param proposedKey the value of the variable for the position of `UNNEST`
+   * @returns undefined if the condition is not true for the row
+   * @throws FieldError, CostError, and what `checkDeadline` throws
+   */
   async apply(
     row: Row,
     proposed: Uint8Array | undefined,
     pacing: Pacing,
     checkDeadline?: () => void,
+    proposedKey?: string,
   ): Promise<Uint8Array | undefined> {
     const view = this.#view;
     let assigned: AssignedValues;
     try {
       view.load(row);
       view.variables[UnnestVariable.element] = proposed && valueOfJson(decodeUtf8(proposed) ?? 'null');
+      view.variables[UnnestVariable.position] = proposedKey;
       if (this.#where !== undefined && this.#where(view) !== true) return undefined;
       const start = view.start(this.#document);
       assigned = {

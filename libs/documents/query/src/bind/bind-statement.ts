@@ -197,7 +197,7 @@ class StatementBinder {
   }
 
   #insert(insert: InsertStatement<Syntax>): InsertStatement {
-    const { keyspace, source, onConflict, returning } = insert;
+    const { keyspace, source, onConflict, target, returning } = insert;
     // The query is bound again when it runs. This finds its mistakes and its types.
     if (source !== undefined) this.#checkSource(keyspace, source);
     this.#expressions.fields.declareExcluded(keyspace);
@@ -207,6 +207,14 @@ class StatementBinder {
         key: this.#expressions.bind(key),
         assignments: this.#assignments(keyspace, assignments),
       })),
+      target:
+        typeof target === 'string'
+          ? target
+          : {
+              at: target.at,
+              fields: target.fields.map((field) => this.#expressions.bind(field)),
+              where: this.#condition(target.where),
+            },
       onConflict:
         typeof onConflict === 'string'
           ? onConflict

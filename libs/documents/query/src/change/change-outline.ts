@@ -13,7 +13,9 @@ import { tokenize } from '../language/token.ts';
 import { planJoin } from '../plan/join-plan.ts';
 import { planSelect } from '../plan/select-plan.ts';
 import { withSourceExpiry } from './inserted-rows.ts';
+import { mayRepeatKeys } from './insertion.ts';
 import { planStatement } from './plan-statement.ts';
+import { compileProposedValues } from './proposed-values.ts';
 
 /** What a change reads and writes. */
 export interface ChangeOutline {
@@ -33,6 +35,10 @@ export interface ChangeOutline {
    * column of this query is repeated. The query takes the parameters of the statement.
    */
   readonly insertedKeys?: { readonly text: string; readonly column: string } | undefined;
+  /** Likewise if two intervals could update the same row by a unique value. `list` returns the values of a result of the query. */
+  readonly proposedValues?:
+    | { readonly text: string; readonly list: (result: string) => Promise<readonly string[]> }
+    | undefined;
   /** Set if the statement refuses a selected row that expires. The column `n` of this query counts such rows. */
   readonly expiringRows?: string | undefined;
 }
@@ -75,7 +81,11 @@ export function outlineChange(text: string, parameters: readonly string[]): Chan
   const position = statement.source.columns.indexOf('_key');
   const expiringRows = withSourceExpiry(statement.source) === source ? undefined : countExpiring(source);
   const outline = { target, sources, divisibleBy: sources[0], expiringRows };
-  if (hasDistinctValues(select, position)) return outline;
+  if (typeof statement.target === 'object' && typeof statement.onConflict === 'object') {
+    const list = compileProposedValues(text, statement.source, statement.target);
+    return { ...outline, proposedValues: { text: withoutOrder(source.text), list } };
+  }
+  if (mayRepeatKeys(statement) || hasDistinctValues(select, position)) return outline;
   const insertedKeys = {
     text: withoutOrder(source.text),
     column: listColumnNames(source.statement)[position],

@@ -8,7 +8,7 @@ import { Returning } from './returning.ts';
 
 /**
  * A change as a query for its rows. Each result has the revision of the row, so that the write can require it, and for an
- * UPDATE the new values, computed from the version that was read. An INSERT finds the rows that it conflicts with.
+ * UPDATE the new values, computed from the version that was read. An INSERT finds the rows that have its keys.
  */
 export interface ChangePlan extends FieldChanges {
   readonly plan: RowsPlan;
@@ -46,7 +46,7 @@ export function planChange(text: string, statement: ChangeStatement): ChangePlan
   }));
   const readsDocument =
     kind === 'insert'
-      ? typeof statement.onConflict === 'object'
+      ? typeof statement.onConflict === 'object' && statement.target === 'key'
       : kind === 'update' || returning?.readsDocument;
   const items = [
     KEY,
@@ -79,6 +79,20 @@ export function planChange(text: string, statement: ChangeStatement): ChangePlan
     change: kind === 'insert' ? undefined : { kind, where, orderBy: select.orderBy, assignments, removals },
     mustBeAtomic: insertion !== undefined || returning !== undefined || limit !== undefined,
   };
+}
+
+/** The query for the rows that an INSERT may conflict with in a unique index. It reads like a SELECT, so no row can fail it. @throws CostError */
+export function planHolderQuery(text: string, keyspace: string, index: string, where: Expression): RowsPlan {
+  const items = [KEY, column('_revision'), column('_content_type'), column('_expires_at'), LEASE, DOCUMENT];
+  const clauses = {
+    distinct: false,
+    groupBy: [],
+    having: undefined,
+    orderBy: [],
+    limit: undefined,
+    offset: 0,
+  };
+  return { ...(planSelect(text, { kind: 'select', keyspace, items, where, ...clauses }) as RowsPlan), index };
 }
 
 function hasKeyAmong(items: readonly Expression[] = []): Expression {

@@ -17,14 +17,15 @@ import {
 } from '@holdfast/expression';
 import { utf8 } from '@holdfast/io';
 import { KEY_BYTES_MAX } from '@holdfast/wire';
-import type { InsertStatement } from '../language/ast.ts';
+import type { InsertStatement, UniqueTarget } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
 import { retypeConstant, testConstants } from '../bind/binding-trace.ts';
 import type { Composite } from '../plan/template.ts';
+import { listTargetFields } from './conflict-target.ts';
 import { type FoundRow, toRow } from './row-change.ts';
 
-interface InsertionParts extends Pick<InsertStatement, 'rows' | 'onConflict'> {
-  /** Strings, in the order of VALUES and all different. */
+interface InsertionParts extends Pick<InsertStatement, 'rows' | 'onConflict' | 'target'> {
+  /** Strings, in the order of VALUES. */
   readonly keys: readonly Literal[];
   readonly hasSource: boolean;
   readonly steps: number;
@@ -33,7 +34,7 @@ interface InsertionParts extends Pick<InsertStatement, 'rows' | 'onConflict'> {
 /** For {@link Insertion.toUpsert}: an existing row stays as it is. */
 export const NO_UPDATE: Update = { where: literal(0, false), assignments: [], removals: [] };
 
-/** The rows of an INSERT, and what becomes of those whose keys have values. */
+/** The rows of an INSERT, and what becomes of those that conflict with other rows. */
 export class Insertion implements Composite<InsertionParts> {
   readonly parts: InsertionParts;
   readonly onConflict: InsertStatement['onConflict'];
@@ -46,21 +47,25 @@ export class Insertion implements Composite<InsertionParts> {
   #updater: RowUpdater | undefined;
 
   /** @throws QueryError for an invalid or repeated key, an aggregate, or a field in VALUES; CostError */
-  static plan(text: string, { rows, source, onConflict }: InsertStatement): Insertion {
+  static plan(text: string, statement: InsertStatement): Insertion {
+    const { rows, source, onConflict, target } = statement;
     const given = rows.flatMap(({ key, assignments }) => [key, ...assignments.map(({ value }) => value)]);
     const { where, assignments = [] } = typeof onConflict === 'object' ? onConflict : {};
     const updated = [...assignments.map(({ value }) => value), ...(where === undefined ? [] : [where])];
-    const steps = stepsOfExpressions([...given, ...updated]);
+    const named = typeof target === 'string' ? [] : target.fields.concat(target.where ?? []);
+    const steps = stepsOfExpressions([...given, ...updated, ...named]);
     const refuse = (expressions: readonly Expression[], kinds: readonly string[], reason: string): void => {
       for (const expression of expressions) {
         const found = findExpression(expression, ({ kind }) => kinds.includes(kind));
         if (found !== undefined) throw new QueryError(text, found.at, reason);
       }
     };
-    refuse([...given, ...updated], ['aggregate'], 'rows are inserted one by one: no aggregates');
+    refuse([...given, ...updated, ...named], ['aggregate'], 'rows are inserted one by one: no aggregates');
     refuse(given, ['path', 'column'], 'VALUES cannot read fields; a string has single quotes');
     const hasSource = source !== undefined;
-    return new Insertion({ rows, onConflict, keys: evaluateKeys(text, rows, hasSource), hasSource, steps });
+    if (typeof target === 'object') listTargetFields(text, target);
+    const keys = evaluateKeys(text, rows, hasSource, mayRepeatKeys(statement));
+    return new Insertion({ rows, onConflict, target, keys, hasSource, steps });
   }
 
   private constructor(parts: InsertionParts) {
@@ -75,14 +80,31 @@ export class Insertion implements Composite<InsertionParts> {
     return new Insertion(parts);
   }
 
-  /** In the order of VALUES, all different. */
+  /** In the order of VALUES. */
   get keys(): readonly string[] {
     return (this.#keys ??= this.parts.keys.map(({ value }) => value as string));
   }
 
+  get hasRepeatedKey(): boolean {
+    return this.keys.length > 1 && new Set(this.keys).size < this.keys.length;
+  }
+
+  get uniqueTarget(): UniqueTarget | undefined {
+    const { target } = this.parts;
+    return typeof target === 'object' ? target : undefined;
+  }
+
+  /** Whether `ON CONFLICT` applies to the values of unique indexes. */
+  get handlesValues(): boolean {
+    return this.parts.target !== 'key';
+  }
+
   /** See `ChangePlan.change`. */
   get change(): Change | undefined {
-    return typeof this.onConflict === 'string' || this.hasSource ? undefined : this.toUpsert(this.onConflict);
+    const { onConflict } = this;
+    return typeof onConflict === 'string' || this.hasSource || this.handlesValues
+      ? undefined
+      : this.toUpsert(onConflict);
   }
 
   /** The program that inserts the rows of VALUES, and applies this update to those that exist. */
@@ -100,25 +122,39 @@ export class Insertion implements Composite<InsertionParts> {
   buildUpdated(
     update: Update,
     row: FoundRow,
-    proposed: Uint8Array,
+    proposed: { readonly key: string; readonly document: Uint8Array },
     pacing: Pacing,
     checkDeadline: () => void,
   ): Promise<Uint8Array | undefined> {
     this.#updater ??= new RowUpdater(update);
-    return this.#updater.apply(toRow(row), proposed, pacing, checkDeadline);
+    return this.#updater.apply(toRow(row), proposed.document, pacing, checkDeadline, proposed.key);
   }
 }
 
-function evaluateKeys(text: string, rows: InsertStatement['rows'], hasSource: boolean): readonly Literal[] {
+/** Whether a row with the key of an earlier one can be skipped, or can update a third row. Otherwise it is sure to fail. */
+export function mayRepeatKeys({
+  onConflict,
+  target,
+}: Pick<InsertStatement<unknown>, 'onConflict' | 'target'>): boolean {
+  return onConflict === 'skip' || target !== 'key';
+}
+
+function evaluateKeys(
+  text: string,
+  rows: InsertStatement['rows'],
+  hasSource: boolean,
+  mayRepeat: boolean,
+): readonly Literal[] {
   const fields = new FieldList();
   const compiled = rows.map(({ key }) => (key.kind === 'literal' ? key : new Compiler(fields).value(key)));
   const view = new RowView(fields);
   const keys = compiled.map((key) =>
     typeof key === 'function' ? literal(0, key(view)) : retypeConstant(0, key, undefined),
   );
-  if (testConstants(keys, (values) => findKeyProblem(values, hasSource) === undefined)) return keys;
+  if (testConstants(keys, (values) => findKeyProblem(values, hasSource, mayRepeat) === undefined))
+    return keys;
   const values = keys.map(({ value }) => value);
-  const [position, reason] = findKeyProblem(values, hasSource) as KeyProblem;
+  const [position, reason] = findKeyProblem(values, hasSource, mayRepeat) as KeyProblem;
   throw new QueryError(text, rows[position].key.at, reason);
 }
 
@@ -128,14 +164,18 @@ export function describeRepeatedKey(key: string): string {
 
 type KeyProblem = readonly [position: number, reason: string];
 
-function findKeyProblem(keys: readonly Value[], hasSource: boolean): KeyProblem | undefined {
+function findKeyProblem(
+  keys: readonly Value[],
+  hasSource: boolean,
+  mayRepeat: boolean,
+): KeyProblem | undefined {
   const earlier = new Set<string>();
   for (const [i, key] of keys.entries()) {
     if (typeof key !== 'string') return [i, `a key is a string, and this one has the type ${typeName(key)}`];
     if (key === '' || !key.isWellFormed() || utf8(key).length > KEY_BYTES_MAX)
       return [i, `a key has 1 to ${KEY_BYTES_MAX} bytes of UTF-8`];
     if (earlier.has(key)) return [i, hasSource ? describeRepeatedKey(key) : 'VALUES has this key twice'];
-    earlier.add(key);
+    if (!mayRepeat) earlier.add(key);
   }
   return undefined;
 }

@@ -1,6 +1,7 @@
 import { buildNewDocument, CostError, FieldError, MismatchError, type Pacing } from '@holdfast/expression';
-import { keyText, utf8 } from '@holdfast/io';
+import { formatKey, keyText, utf8 } from '@holdfast/io';
 import { HoldfastError, isJsonType, VALUE_BYTES_MAX } from '@holdfast/wire';
+import type { HeldValues } from './held-values.ts';
 import type { Insertion } from './insertion.ts';
 import type { PlannedStatement } from './plan-statement.ts';
 import { type FoundRow, readFoundRow } from './row-change.ts';
@@ -30,6 +31,10 @@ export interface RowContext {
   readonly pacing: Pacing;
   readonly permitWrite: PermitWrite;
   readonly checkDeadline: () => void;
+  /** The keys that an INSERT has inserted so far, in all its parts. Undefined if none is repeated. */
+  readonly insertedKeys?: Set<string> | undefined;
+  /** Undefined unless `ON CONFLICT` applies to a unique index. */
+  readonly held?: HeldValues | undefined;
 }
 
 /** A row, and how its write is computed. That is undefined for a row that ON CONFLICT leaves unchanged. */
@@ -93,37 +98,59 @@ async function change(planned: PlannedStatement, row: FoundRow, context: RowCont
 function listInserted(
   insertion: Insertion,
   rows: readonly FoundRow[],
-  { pacing, checkDeadline }: RowContext,
+  { pacing, checkDeadline, permitWrite, insertedKeys, held }: RowContext,
 ): readonly Candidate[] {
   const existing = new Map(rows.map((row) => [keyText(row.key), row]));
   const { onConflict } = insertion;
+  const handlesKey = onConflict !== 'fail' && insertion.uniqueTarget === undefined;
   const build = async (key: Uint8Array, position: number): Promise<RowWrite | undefined> => {
     const proposed = await insertion.buildProposed(position, pacing, checkDeadline);
-    const row = existing.get(keyText(key));
-    if (row === undefined)
+    const holders = held?.find(proposed) ?? [];
+    const stored = existing.get(keyText(key));
+    const isTaken = stored !== undefined || insertedKeys?.has(insertion.keys[position]) === true;
+    if (holders.length === 0 && !isTaken) {
+      insertedKeys?.add(insertion.keys[position]);
+      held?.add(key, proposed);
+      const { ttlMs } = insertion.parts.rows[position];
       return {
         kind: 'insert',
         key,
         revision: 0,
         contentType: JSON_TYPE,
         expiresAtMs: 0,
-        ttlMs: insertion.parts.rows[position].ttlMs,
+        ttlMs,
         document: proposed,
       };
-    if (onConflict === 'skip') return undefined;
-    if (onConflict === 'fail') {
-      const detail = 'the key has a value; ON CONFLICT skips or updates such a row';
+    }
+    if (holders.length === 0 && !handlesKey) {
+      const detail = `the key has a value; ON CONFLICT ${onConflict === 'fail' ? '' : '(_key) '}skips or updates such a row`;
       throw new HoldfastError('HF_PRECONDITION_FAILED', { detail });
     }
-    const document = await insertion.buildUpdated(onConflict, row, proposed, pacing, checkDeadline);
+    if (typeof onConflict === 'string') return undefined;
+    if (held !== undefined && holders.length > 1)
+      throw held.refuse(holders[1], ': several rows have its values, and DO UPDATE changes one');
+    const row = handlesKey ? stored : holders[0].stored;
+    if (row === undefined) throw new FieldError(describeSecondChange(holders[0].key));
+    const excluded = { key: insertion.keys[position], document: proposed };
+    const document = await insertion.buildUpdated(onConflict, row, excluded, pacing, checkDeadline);
+    if (document === undefined) return undefined;
+    if (!permitWrite(row.key)) {
+      const detail = `this token may not write the row ${JSON.stringify(formatKey(row.key))}, which has the value`;
+      throw new HoldfastError('HF_FORBIDDEN', { detail });
+    }
+    held?.update(row, document);
     // `SET _value = …` can replace a value of any type.
     const contentType = isJsonType(row.contentType) ? row.contentType : JSON_TYPE;
-    return document && { ...row, kind: 'update', contentType, document };
+    return { ...row, kind: 'update', contentType, document };
   };
   return insertion.keys.map((text, position): Candidate => {
     const key = utf8(text);
     return [key, () => build(key, position)];
   });
+}
+
+function describeSecondChange(key: Uint8Array): string {
+  return `ON CONFLICT DO UPDATE cannot affect the row ${JSON.stringify(formatKey(key))} a second time: propose each unique value once`;
 }
 
 /** Whether the caller may write this row. It reports a denial, so call it only for a row that is to be written. */

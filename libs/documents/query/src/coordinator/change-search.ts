@@ -1,13 +1,17 @@
-import type { KeyInterval, Revision } from '@holdfast/io';
+import { type KeyInterval, keyText, type Revision } from '@holdfast/io';
 import { Consistency, HoldfastError } from '@holdfast/wire';
 import { ATOMIC_ROWS_MAX, ExcessError, SELECTED_CHARS_MAX } from '../language/atomic-limits.ts';
+import type { UniqueIndex } from '../change/conflict-target.ts';
 import type { PlannedStatement } from '../change/plan-statement.ts';
 import type { FoundRow } from '../change/row-change.ts';
 import { readFoundRows } from '../change/row-writes.ts';
+import type { RowsPlan } from '../plan/select-plan.ts';
+import { planHolderQueries } from './holder-search.ts';
 import type { InsertedPart } from './insert-source.ts';
-import { type KeyspaceReader, remainingMs, type RequestScope } from './keyspace-reader.ts';
+import { KeyspaceReader, remainingMs, type RequestScope } from './keyspace-reader.ts';
 import { isLateError, type SelectPage } from './result-page.ts';
 import type { ResultPosition } from './statement-cursor.ts';
+import { STATEMENT_ROWS_MAX } from './statement.ts';
 
 /** A row that is being updated is in memory as text, as a document, and as the new document. */
 const UPDATE_COPIES = 3;
@@ -21,11 +25,16 @@ const BATCH_SEARCH_SHARE = 0.5;
 /** Rows and index entries after which a batch stops searching, once the ranges have answered. */
 const BATCH_READS_MAX = 100_000;
 
+/** Queries for the holders of unique values that run at the same time. */
+const CONCURRENT_QUERIES_MAX = 8;
+
 /** The results of the query of a change at one revision. */
 export interface Selection {
   readonly revision: Revision;
   /** Only an `INSERT … SELECT` has several. */
   readonly parts: readonly { readonly planned: PlannedStatement; readonly rows: readonly FoundRow[] }[];
+  /** The rows that an INSERT may conflict with in a unique index. */
+  readonly holders?: readonly FoundRow[];
   /** The order key of each row. */
   readonly orders: readonly Uint8Array[];
   /** The last key that a batch covers. Undefined when the statement has no rows after these. */
@@ -50,26 +59,45 @@ export class ChangeSearch {
     this.#scope.memory.release(this);
   }
 
-  /** @param keys those that are searched; undefined = all */
+  /** @param keys those that are searched; undefined = all @param arbiters see `findArbiters` */
   async findAll(
     parts: Iterable<InsertedPart> | AsyncIterable<InsertedPart>,
     keys: readonly KeyInterval[] | undefined,
+    arbiters: readonly UniqueIndex[],
   ): Promise<Selection> {
     const endsAtMs = this.#getEndMs(ATOMIC_SEARCH_SHARE);
     const rowsMax = Math.min(ATOMIC_ROWS_MAX, this.#scope.request.transaction?.changedRowsMax ?? Infinity);
     const found: Selection['parts'][number][] = [];
     const orders: Uint8Array[] = [];
+    const holders = new Map<string, FoundRow>();
     let [inserted, chars, revision] = [0, 0, 0];
     for await (const { planned, ...part } of parts) {
       const rows: FoundRow[] = [];
       let position: ResultPosition | undefined;
       inserted += planned.insertion?.keys.length ?? 0;
       chars += part.chars;
+      revision = part.revision;
+      const queries =
+        inserted > rowsMax ? [] : [...(await planHolderQueries(this.#scope, planned, arbiters))];
+      // These come first, because a snapshot must include the writes of all ranges that can have a holder.
+      while (queries.length > 0) {
+        const some = queries.splice(0, revision === 0 ? 1 : CONCURRENT_QUERIES_MAX);
+        const onPage = async (page: SelectPage): Promise<void> => {
+          ({ revision } = page);
+          for (const [i, row] of (await this.#read(planned, page.rows, chars)).entries())
+            if (holders.size < holders.set(keyText(row.key), row).size) chars += page.rows[i].length;
+        };
+        const ends = await Promise.allSettled(
+          some.map((plan) => this.#findHolders(plan, revision, endsAtMs, onPage)),
+        );
+        // No query may take memory after the statement has released it.
+        for (const end of ends) if (end.status === 'rejected') throw end.reason;
+      }
       do {
         // A change must not take a weak default from its keyspace.
         const page: SelectPage = await this.#reader
           .select({ plan: planned.plan, keys }, { consistency: Consistency.strong, endsAtMs })
-          .page(position, rowsMax + 1 - orders.length, part.revision);
+          .page(position, rowsMax + 1 - orders.length, revision);
         ({ position, revision } = page);
         orders.push(...page.orders);
         if (Math.max(inserted, orders.length) > rowsMax)
@@ -80,7 +108,27 @@ export class ChangeSearch {
       } while (position !== undefined);
       found.push({ planned, rows });
     }
-    return { revision: revision as Revision, parts: found, orders };
+    return { revision: revision as Revision, parts: found, holders: [...holders.values()], orders };
+  }
+
+  async #findHolders(
+    plan: RowsPlan,
+    revision: number,
+    endsAtMs: number,
+    onPage: (page: SelectPage) => Promise<void>,
+  ): Promise<void> {
+    // The caller has not written this query, so it has no use for its warnings.
+    const scope = { ...this.#scope, warn: () => undefined };
+    const reader = new KeyspaceReader(scope, { ...this.#reader.rows, keyspaceId: this.#reader.id });
+    let position: ResultPosition | undefined;
+    do {
+      const page: SelectPage = await reader
+        .select({ plan, keys: reader.rows.keys }, { consistency: Consistency.strong, endsAtMs })
+        .page(position, STATEMENT_ROWS_MAX, revision);
+      if (page.isLate === true) throw this.#lateError();
+      await onPage(page);
+      ({ position } = page);
+    } while (position !== undefined);
   }
 
   /**

@@ -2,6 +2,7 @@ import { isAmong, MUST_MATCH, toGuard } from '@holdfast/expression';
 import {
   base64Url,
   EMPTY_BYTES,
+  equalBytes,
   formatKey,
   type KeyInterval,
   type KeyspaceId,
@@ -14,6 +15,8 @@ import { revisionRefusal, type TransactionRequest } from '@holdfast/transport';
 import { badRequest, Consistency, HoldfastError, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
 import { BATCH_ROWS_MAX, ExcessError } from '../language/atomic-limits.ts';
 import { type ChangedKeys, findChangedKeys } from '../change/changed-keys.ts';
+import type { UniqueIndex } from '../change/conflict-target.ts';
+import { HeldValues } from '../change/held-values.ts';
 import type { PlannedStatement } from '../change/plan-statement.ts';
 import { buildWrites, type RowFailure, type RowWrite } from '../change/row-writes.ts';
 import { explainKeyWrite } from '../plan/explain.ts';
@@ -28,6 +31,7 @@ import {
 } from './change-result.ts';
 import { ChangeSearch, type Selection } from './change-search.ts';
 import { toEvaluatedTransaction } from './evaluated-write.ts';
+import { estimateValueSteps, findArbiters } from './holder-search.ts';
 import { InsertSourceRun } from './insert-source.ts';
 import { buildKeyWrite, takesKeyPlan } from './key-write.ts';
 import { checkDeadline, explainPlan, KeyspaceReader, type RequestScope } from './keyspace-reader.ts';
@@ -54,6 +58,8 @@ export interface Evaluation {
   readonly saved: SavedResult;
   /** The result if the transaction is refused with this error. */
   readonly refuse: (error: HoldfastError) => SavedResult;
+  /** Whether this refusal only means that another write has taken a unique value first, which `ON CONFLICT` handles. It can read. */
+  readonly isOvertaken: (error: HoldfastError) => Promise<boolean>;
 }
 
 interface Writes {
@@ -81,6 +87,8 @@ export class Change {
   readonly #after: Uint8Array | undefined;
   /** The keys that are searched. */
   #keys: readonly KeyInterval[] | undefined;
+  /** The unique indexes whose conflicts the latest evaluation has handled. */
+  #arbiters: readonly UniqueIndex[] = [];
 
   constructor(
     scope: RequestScope,
@@ -173,6 +181,7 @@ export class Change {
   }
 
   async #explain(): Promise<StatementPage> {
+    if (this.#planned.insertion?.uniqueTarget !== undefined) await this.#findArbiters(true);
     if (this.#source !== undefined) return this.#source.explain(this.#prepared);
     const steps = (await this.planKeyWrite())?.success;
     if (steps === undefined) return explainPlan(this.#scope, this.#reader, this.#planned.plan);
@@ -199,6 +208,7 @@ export class Change {
     const { schemaError, pinned } = this.#prepared;
     if (schemaError !== undefined) throw schemaError;
     const planned = this.#planned;
+    if (planned.insertion?.handlesValues === true) await this.#findArbiters(false);
     const selection = await (batchRows === undefined
       ? this.#findAll()
       : this.#search.findBatch(planned, this.#after, batchRows));
@@ -212,6 +222,7 @@ export class Change {
       revision,
       count: writes.length,
       refuse: (error: HoldfastError) => fail(blame(writes, error)),
+      isOvertaken: (error: HoldfastError) => this.#isOvertaken(writes, error),
     };
     if (failures.length > 0) return { ...common, transaction: undefined, saved: fail(failures) };
     const progress = this.#describeProgress(writes, selection);
@@ -235,6 +246,28 @@ export class Change {
       transaction: evaluated ?? toTransaction(writes),
       saved: { ...progress, isInRanges: evaluated !== undefined, ...(pending ? { pending } : { rows }) },
     };
+  }
+
+  async #isOvertaken(writes: readonly RowWrite[], error: HoldfastError): Promise<boolean> {
+    const { code, conflict } = error;
+    if (code !== 'HF_NOT_UNIQUE' || this.#planned.insertion?.handlesValues !== true) return false;
+    const [{ key }] = blame(writes, error);
+    const wouldBeFound =
+      conflict?.key !== undefined &&
+      isAmong(conflict.key, this.#reader.rows.keys) &&
+      this.#arbiters.some(({ name }) => name === conflict.index);
+    if (wouldBeFound && writes.some((write) => write.kind === 'insert' && equalBytes(write.key, key)))
+      return true;
+    // The error names one index, although the other row can have the value of the target too. The index can also be new.
+    await this.#findArbiters(true);
+    const now = (await this.#build(await this.#findAll())).writes;
+    const isSame = (write: RowWrite, i: number): boolean =>
+      equalBytes(write.key, writes[i].key) && write.revision === writes[i].revision;
+    return now.length !== writes.length || !now.every(isSame);
+  }
+
+  async #findArbiters(isLatest: boolean): Promise<void> {
+    this.#arbiters = await findArbiters(this.#scope, this.#reader, this.#planned, isLatest);
   }
 
   #describeProgress(
@@ -272,7 +305,9 @@ export class Change {
   /** The owner of the transaction commits the writes, and retries after a conflict. */
   async #buffer(transaction: TransactionView): Promise<StatementPage> {
     const planned = this.#planned;
-    const byKey = await changeNamedRows(this.#scope, this.#reader, planned);
+    if (planned.insertion?.handlesValues === true) await this.#findArbiters(false);
+    const byKey =
+      this.#arbiters.length > 0 ? undefined : await changeNamedRows(this.#scope, this.#reader, planned);
     if (byKey !== undefined) return byKey;
     const selection = await this.#findAll();
     const { revision } = selection;
@@ -296,13 +331,23 @@ export class Change {
     const parts = this.#source?.load(this.#prepared, revision) ?? [
       { planned: this.#planned, revision, chars: 0 },
     ];
-    return this.#search.findAll(parts, this.#keys);
+    return this.#search.findAll(parts, this.#keys, this.#arbiters);
   }
 
-  async #build({ parts }: Selection): Promise<Writes> {
+  async #build({ parts, holders = [] }: Selection): Promise<Writes> {
     const { keys, writable = keys, onDenied } = this.#reader.rows;
+    const { pacing } = this.#scope;
+    const held =
+      this.#arbiters.length === 0 ? undefined : new HeldValues(this.#planned.plan.keyspace, this.#arbiters);
+    for (const row of holders) {
+      if (pacing.isOver) await pacing.wait();
+      pacing.charge(estimateValueSteps(this.#arbiters, row.document));
+      held?.add(row.key, row.document, row);
+    }
     const context = {
-      pacing: this.#scope.pacing,
+      held,
+      insertedKeys: new Set<string>(),
+      pacing,
       checkDeadline: () => checkDeadline(this.#scope),
       permitWrite: (key: Uint8Array): boolean => {
         const isGranted = isAmong(key, writable);

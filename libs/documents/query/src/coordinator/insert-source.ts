@@ -1,6 +1,6 @@
 import { assert } from '@holdfast/io';
 import { wallMsOfRevision } from '@holdfast/wire';
-import { describeRepeatedKey } from '../change/insertion.ts';
+import { describeRepeatedKey, mayRepeatKeys } from '../change/insertion.ts';
 import { toInsertedRows, withSourceExpiry } from '../change/inserted-rows.ts';
 import { type PlannedStatement, planStatement } from '../change/plan-statement.ts';
 import type { InsertedRow, InsertSource, InsertStatement } from '../language/ast.ts';
@@ -57,7 +57,7 @@ export class InsertSourceRun {
         const planned = planStatement(request.text, { ...insert, rows });
         pacing.charge(planned.plan.steps + chars);
         for (const key of planned.insertion?.keys ?? [])
-          if (keys.size === keys.add(key).size)
+          if (!mayRepeatKeys(insert) && keys.size === keys.add(key).size)
             throw new QueryError(request.text, insert.source.at, describeRepeatedKey(key));
         yield { planned, revision: page.revision, chars };
         chars = 0;

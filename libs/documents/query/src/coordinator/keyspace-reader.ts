@@ -15,6 +15,7 @@ import { asIs, execute, type OpResult, type Transport } from '@holdfast/transpor
 import { Consistency, hasCode, HoldfastError, KEY_BYTES_MAX, OpKind } from '@holdfast/wire';
 import type { PinnedBindings } from '../bind/bindings.ts';
 import type { SchemaCatalog } from '../bind/schema-catalog.ts';
+import type { UniqueIndexes } from '../change/conflict-target.ts';
 import type { GroupMemory } from '../execute/group-memory.ts';
 import { encodeQueryRequest, type QueryRequest, type SentStatement } from '../message/query-request.ts';
 import { explainGlobalIndex, explainGlobalPlan, type PlanStep } from '../plan/explain.ts';
@@ -40,6 +41,7 @@ export interface RequestScope {
   /** `general` turns off prepared statements and key plans, so that tests can compare their results. */
   readonly plans: 'best' | 'general';
   readonly schemas?: SchemaCatalog | undefined;
+  readonly uniqueIndexes?: UniqueIndexes | undefined;
   readonly lookup?: GlobalLookup | undefined;
   /** Undefined inside a transaction, whose rows can change between two pages. */
   readonly runs?: SortedRuns | undefined;

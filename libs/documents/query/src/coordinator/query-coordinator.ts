@@ -46,7 +46,9 @@ import type { ReadAhead } from '../execute/run-sorter.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
 import { Change, type ChangeCommitter } from './change.ts';
 
-export interface CoordinatorOptions extends Partial<Pick<RequestScope, 'schemas' | 'plans'>> {
+export interface CoordinatorOptions extends Partial<
+  Pick<RequestScope, 'schemas' | 'uniqueIndexes' | 'plans'>
+> {
   /** Without it, a change must be part of a transaction. */
   readonly committer?: ChangeCommitter;
   /** Without them, a statement asks every range that can have its keys. */
@@ -63,6 +65,7 @@ export class QueryCoordinator implements StatementRunner {
   readonly #planningPacer: Pacer;
   readonly #memory = new GroupMemory();
   readonly #schemas: SchemaCatalog | undefined;
+  readonly #uniqueIndexes: RequestScope['uniqueIndexes'];
   readonly #lookup: GlobalLookup | undefined;
   readonly #runs: SortedRuns;
   readonly #committer: ChangeCommitter | undefined;
@@ -72,11 +75,12 @@ export class QueryCoordinator implements StatementRunner {
   constructor(
     transport: Transport,
     clock: Clock,
-    { indexes, schemas, committer, plans = 'best' }: CoordinatorOptions = {},
+    { indexes, uniqueIndexes, schemas, committer, plans = 'best' }: CoordinatorOptions = {},
   ) {
     this.#plans = plans;
     this.#committer = committer;
     this.#schemas = schemas;
+    this.#uniqueIndexes = uniqueIndexes;
     this.#lookup = indexes && new GlobalLookup(transport, indexes);
     this.#runs = new SortedRuns(clock);
     this.#transport = transport;
@@ -132,6 +136,7 @@ export class QueryCoordinator implements StatementRunner {
       reads,
       memory: this.#memory,
       schemas: this.#schemas,
+      uniqueIndexes: this.#uniqueIndexes,
       // Neither has checks for what it reads.
       lookup: transaction === undefined ? this.#lookup : undefined,
       runs: transaction === undefined ? this.#runs : undefined,

@@ -367,6 +367,7 @@ function toWanted(
     rowsMax: limit === undefined ? undefined : limit + offset,
     fields,
     keys,
+    index: plan.index,
   };
 }
 

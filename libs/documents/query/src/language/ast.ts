@@ -191,14 +191,23 @@ export interface InsertedRow<E = Expression> {
   readonly ttlMs?: number | 'never' | undefined;
 }
 
+/** `ON CONFLICT (fields) WHERE …`, which names unique indexes. */
+export interface UniqueTarget<E = Expression> {
+  readonly at: number;
+  readonly fields: readonly E[];
+  readonly where: E | undefined;
+}
+
 export interface InsertStatement<E = Expression> {
   readonly kind: 'insert';
   readonly keyspace: string;
   /** With a `source`: none before it has run. */
   readonly rows: readonly InsertedRow<E>[];
   readonly source?: InsertSource | undefined;
-  /** What happens to a row whose key has a value. */
+  /** What happens to a row with a conflict of the `target`. Any other conflict fails. */
   readonly onConflict: 'fail' | 'skip' | Update<E>;
+  /** `any`: the key and all unique indexes. */
+  readonly target: 'key' | 'any' | UniqueTarget<E>;
   readonly returning: readonly SelectItem<E>[] | undefined;
 }
 

@@ -10,6 +10,7 @@ import type {
   ParsedQuery,
   SelectItem,
   Syntax,
+  UniqueTarget,
   UpdateStatement,
 } from './ast.ts';
 import { listColumnNames } from './column-names.ts';
@@ -81,8 +82,10 @@ export class ChangeParser {
     const keyspace = this.#shared.keyspace();
     const columns = tokens.isWord('SELECT') ? (['_key', []] as const) : this.#insertedColumns();
     const given = tokens.isWord('SELECT') ? this.#source(columns) : this.#values(columns);
-    const onConflict = tokens.tookWords('ON') ? this.#onConflict() : 'fail';
-    return { kind: 'insert', keyspace, ...given, onConflict, returning: this.#returning(true) };
+    const conflicts = tokens.tookWords('ON')
+      ? this.#onConflict()
+      : ({ onConflict: 'fail', target: 'key' } as const);
+    return { kind: 'insert', keyspace, ...given, ...conflicts, returning: this.#returning(true) };
   }
 
   #values(columns: InsertSource['columns']): Pick<InsertStatement<Syntax>, 'rows'> {
@@ -149,20 +152,32 @@ export class ChangeParser {
     };
   }
 
-  #onConflict(): InsertStatement<Syntax>['onConflict'] {
+  #onConflict(): Pick<InsertStatement<Syntax>, 'onConflict' | 'target'> {
     const tokens = this.#tokens;
     tokens.expectWord('CONFLICT');
-    if (tokens.tookSymbol('(')) {
-      const { text, at } = tokens.take();
-      if (text !== '_key' || !tokens.tookSymbol(')'))
-        tokens.fail(at, 'ON CONFLICT handles conflicts of the key only: write ON CONFLICT (_key)');
-    }
+    if (tokens.isWord('ON') && tokens.isWord('CONSTRAINT', 1))
+      tokens.fail(tokens.peek().at, 'name the fields of the unique index, such as ON CONFLICT (email)');
+    const target = tokens.isSymbol('(') ? this.#conflictTarget() : undefined;
     tokens.expectWord('DO');
-    if (tokens.tookWords('NOTHING')) return 'skip';
+    if (tokens.tookWords('NOTHING')) return { onConflict: 'skip', target: target ?? 'any' };
     if (!tokens.tookWords('UPDATE')) tokens.unexpected('NOTHING or UPDATE');
-    this.#expressions.scope.setExcluded();
+    this.#expressions.scope.setExcluded(typeof target === 'object');
     const changes = this.#fieldChanges(true);
-    return { ...changes, where: tokens.tookWords('WHERE') ? this.#expressions.expression() : undefined };
+    const where = tokens.tookWords('WHERE') ? this.#expressions.expression() : undefined;
+    return { onConflict: { ...changes, where }, target: target ?? 'key' };
+  }
+
+  #conflictTarget(): 'key' | UniqueTarget<Syntax> {
+    const tokens = this.#tokens;
+    tokens.expectSymbol('(');
+    const { at } = tokens.peek();
+    const fields = tokens.list(() => this.#expressions.expression());
+    tokens.expectSymbol(')');
+    const where = tokens.tookWords('WHERE') ? this.#expressions.expression() : undefined;
+    // All rows have a key, so it meets any condition.
+    return fields.every((field) => field.kind === 'column' && field.name === '_key')
+      ? 'key'
+      : { at, fields, where };
   }
 
   /** @param mayReplace whether `SET _value = …` is allowed */

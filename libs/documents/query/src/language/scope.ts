@@ -39,6 +39,7 @@ export class Scope {
   readonly #joined = new Map<number | undefined, string>();
   readonly #outer: Scope | undefined;
   #hasExcluded = false;
+  #hasExcludedKey = false;
   /** Inside RETURNING: names, in lower case, that other dialects of SQL have for rows. */
   #foreignRows: readonly string[] = [];
 
@@ -86,11 +87,11 @@ export class Scope {
     this.#variables[UnnestVariable.element] = name;
   }
 
-  /** From here on, `excluded` is the proposed row of an INSERT. */
-  setExcluded(): void {
+  /** From here on, `excluded` is the proposed row of an INSERT. @param hasOwnKey its key can differ from that of the existing row */
+  setExcluded(hasOwnKey: boolean): void {
     this.#variables[UnnestVariable.element] = EXCLUDED;
-
     this.#hasExcluded = true;
+    this.#hasExcludedKey = hasOwnKey;
   }
 
   inReturning<T>(isInsert: boolean, parse: () => T): T {
@@ -195,7 +196,10 @@ export class Scope {
         `names are case-sensitive: write excluded.${column}, or excluded._value.${String(first)} for the field of that name`,
       );
     if (first === '_value') return toMember({ ...document, isExplicit: true }, rest);
-    if (first === '_key' && rest.length === 0) return { kind: 'column', at, name: '_key' };
+    if (first === '_key' && rest.length === 0)
+      return this.#hasExcludedKey
+        ? { kind: 'variable', at, variable: UnnestVariable.position, name: `${EXCLUDED}._key` }
+        : { kind: 'column', at, name: '_key' };
     return this.#tokens.fail(
       at,
       `excluded has no ${column}; a member of that name is excluded._value.${column}`,

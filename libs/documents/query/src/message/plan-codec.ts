@@ -52,7 +52,7 @@ function markSum(aggregate: Aggregate): Aggregate {
   return name === 'SUM' ? { ...aggregate, operand: operand && withDecimalMark(operand) } : aggregate;
 }
 
-const PLAN = variantOf<Omit<RowsPlan, 'steps'> | Omit<GroupsPlan, 'steps'>>({
+const PLAN = variantOf<Omit<RowsPlan, 'steps' | 'index'> | Omit<GroupsPlan, 'steps' | 'index'>>({
   rows: COMMON,
   groups: {
     ...COMMON,

@@ -72,7 +72,8 @@ function encodeProgram(
   { plan, call }: SentStatement,
   { tenant, needsProgram = false }: EncodingOptions,
 ): object {
-  if (call === undefined || call.prepared.requests++ === 0) return { plan: encodePlan(plan) };
+  if (call === undefined || call.prepared.requests++ === 0)
+    return { plan: encodePlan(plan), index: plan.index };
   const { prepared, values } = call;
   const program = needsProgram || prepared.digest === undefined ? encodePlan(prepared.plan) : undefined;
   prepared.digest ??= toProgramDigest(JSON.stringify(program));
@@ -167,12 +168,12 @@ function parseRanges(json: unknown): readonly RequestedRange[] {
 type Json = Readonly<Record<string, unknown>>;
 
 function parseStatement(
-  { plan, digest, tenant = 0, values, keys }: Json,
+  { plan, digest, tenant = 0, values, keys, index }: Json,
   programs: ProgramCache,
 ): SentStatement | undefined {
   const filled =
     digest === undefined
-      ? { plan: decodePlan(plan) }
+      ? { plan: index === undefined ? decodePlan(plan) : { ...decodePlan(plan), index: parseText(index) } }
       : programs.fill(parseNumber(tenant), parseText(digest), plan, decodeValues(values));
   return (
     filled && {

@@ -20,7 +20,7 @@ import {
   singlePaths,
   SORT_COST,
 } from './single-paths.ts';
-import { UNKNOWN, UNKNOWN_ENTRIES } from './statistics.ts';
+import { SELECTIVE_ENTRIES, UNKNOWN, UNKNOWN_ENTRIES } from './statistics.ts';
 
 /** Maximum number of keys in memory for an intersection of two indexes. */
 export const INTERSECTION_KEYS_MAX = 20_000;
@@ -52,7 +52,9 @@ export function chooseAccess(
 
 /** All paths that find the rows of a statement. */
 export function listAccessPaths(wanted: Wanted, environment: PlanningContext): readonly AccessPath[] {
-  const known = wanted.keys === undefined ? environment : withoutStatistics(environment);
+  const known =
+    withOnlyIndex(environment, wanted.index) ??
+    (wanted.keys === undefined ? environment : withoutStatistics(environment));
   const budget = new PlanningBudget();
   const single = singlePaths(wanted, deriveConstraints(wanted.where), known, budget);
   const paths = [...single, ...intersections(wanted, single, known), ...unions(wanted, known, budget)];
@@ -88,6 +90,11 @@ export function keyAccess(wanted: Wanted): KeyPath {
 /** For a caller with access to some keys only, the choice must not depend on other rows. */
 function withoutStatistics({ indexes }: PlanningContext): PlanningContext {
   return { rows: UNKNOWN, indexes: indexes.map((index) => ({ ...index, statistics: UNKNOWN_ENTRIES })) };
+}
+
+function withOnlyIndex({ indexes }: PlanningContext, name: string | undefined): PlanningContext | undefined {
+  const index = name === undefined ? undefined : indexes.find((one) => one.name === name);
+  return index && { rows: UNKNOWN, indexes: [{ ...index, statistics: SELECTIVE_ENTRIES }] };
 }
 
 /** A unique name for each path of one statement. */

@@ -76,7 +76,7 @@ export function compileIndexCondition(
 }
 
 /** No row can make an index fail, so one that is compared with a time and has another value is simply left out. */
-function withDeclaredTimes(condition: Expression): Expression {
+export function withDeclaredTimes(condition: Expression): Expression {
   const isCompared = condition.kind === 'comparison' || condition.kind === 'in';
   const hasTime = isCompared && listOperands(condition).some(({ type }) => type === 'time');
   return mapOperands(condition, (operand) =>

@@ -107,4 +107,6 @@ export interface Wanted {
   readonly fields: ReadonlySet<string> | undefined;
   /** Only rows with these keys exist for the caller, and no others are read; undefined = all. */
   readonly keys: readonly KeyInterval[] | undefined;
+  /** The name of an index for which the condition was made. A range that has it searches it, whatever its statistics say. */
+  readonly index?: string | undefined;
 }

@@ -46,6 +46,8 @@ interface SelectPlanParts {
   readonly steps: number;
   /** Set for the query that finds the rows of a joined keyspace by an index. */
   readonly lookup?: Lookup | undefined;
+  /** See `Wanted.index`. It is no part of the program, so a node of an earlier release ignores it. */
+  readonly index?: string | undefined;
 }
 
 /** Each matching row is one row of the result. */

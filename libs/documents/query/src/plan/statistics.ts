@@ -21,6 +21,12 @@ export const UNKNOWN: KeyStatistics = {
 /** The same for an index. An interval of its values, which is estimated as half of them, is assumed to fit into one page. */
 export const UNKNOWN_ENTRIES: KeyStatistics = { ...UNKNOWN, count: 1000 };
 
+/** For an index that must be searched in as many fields as possible: each further one outweighs any number of intervals. */
+export const SELECTIVE_ENTRIES: KeyStatistics = {
+  ...UNKNOWN,
+  perValue: UNKNOWN.perValue.map((_, i) => 1e-4 ** i),
+};
+
 /** Estimates the number of keys in the spans. @param equalFields fields of the index with a single value in each span */
 export function estimateKeys(
   { count, sample, perValue }: KeyStatistics,

@@ -150,7 +150,7 @@ it.each([
   ["INSERT INTO t (_key, n) VALUES ('a', 1), ('a', 2)", 'this key twice'],
   ['INSERT INTO t (_key, n) VALUES (\'a\', "text")', 'VALUES cannot read fields'],
   ["INSERT INTO t (_key, n) VALUES ('a', COUNT(*))", 'no aggregates'],
-  ["INSERT INTO t (_key, n) VALUES ('a', 1) ON CONFLICT (n) DO NOTHING", 'of the key only'],
+  ["INSERT INTO t (_key, n) VALUES ('a', 1) ON CONFLICT (n + 1) DO NOTHING", 'of a unique index'],
   ["INSERT INTO t (_key) VALUES ('a') ON CONFLICT DO UPDATE SET n = excluded._revision", 'excluded has no'],
   ["INSERT INTO t (_key) VALUES ('a') ON CONFLICT DO UPDATE SET n = 1 RETURNING excluded.n", 'use excluded'],
   ["INSERT INTO t (_key) VALUES ('a') RETURNING _expires_at", 'cannot return _expires_at'],

@@ -536,6 +536,28 @@ it('refuses a key that two batches would insert, before it writes anything', FUL
   });
 });
 
+it('upserts by a unique value in batches, and refuses one that two batches would update', async () => {
+  const world = new World();
+  const { client } = world;
+  await world.run(async () => {
+    await world.fill();
+    await client.keyspaces.create('c');
+    await client.query('CREATE UNIQUE INDEX by_i ON c (i)');
+    await client.query("INSERT INTO c (_key, i, n) VALUES ('first', 0, 0), ('last', 1400, 0)");
+    const upsert = (value: string, action: string): string =>
+      `INSERT INTO c (_key, i, n) SELECT 'c' || i::text, ${value}, 0 FROM t ON CONFLICT ${action};`;
+    const count = '(i) DO UPDATE SET n = n + 1';
+    const files = { '0001_skip.sql': upsert('i % 700', 'DO NOTHING') };
+    await world.migrate(files);
+    expect(await client.keyspace('c').count()).toBe(701);
+    await expect(world.migrate({ ...files, '0002_count.sql': upsert('i % 1450', count) })).rejects.toThrow(
+      'a second time',
+    );
+    await world.migrate({ ...files, '0002_count.sql': upsert('i', count) });
+    expect(await client.query('SELECT COUNT(*) AS c, SUM(n) AS n FROM c')).toEqual([{ c: ROWS, n: 701 }]);
+  });
+});
+
 it(
   'does not continue in a keyspace that has replaced the one of its checkpoint',
   FULL_SCALE_ONLY,

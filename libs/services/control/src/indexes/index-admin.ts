@@ -89,8 +89,15 @@ export class IndexAdmin implements DirectIndexes {
   readonly #transport: Transport;
   readonly #keyspaces: Pick<KeyspaceAdmin, 'describe' | 'findById' | 'list'>;
   readonly #records: ClusterRecords<IndexRecord>;
+  readonly #onCreated: (() => void) | undefined;
 
-  constructor(transport: Transport, keyspaces: Pick<KeyspaceAdmin, 'describe' | 'findById' | 'list'>) {
+  /** @param onCreated is called at the end of each request that may have created an index */
+  constructor(
+    transport: Transport,
+    keyspaces: Pick<KeyspaceAdmin, 'describe' | 'findById' | 'list'>,
+    onCreated?: () => void,
+  ) {
+    this.#onCreated = onCreated;
     this.#transport = transport;
     this.#keyspaces = keyspaces;
     this.#records = new ClusterRecords(transport, decodeIndexRecord);
@@ -102,7 +109,7 @@ export class IndexAdmin implements DirectIndexes {
 
   /** As {@link create}, and tells whether this call has created the index. */
   ensure(...wanted: Parameters<DirectIndexes['create']>): Promise<EnsuredIndex> {
-    return retryOnChange(() => this.#ensure(...wanted));
+    return retryOnChange(() => this.#ensure(...wanted)).finally(this.#onCreated);
   }
 
   /** As {@link create}, for a staging keyspace that gets this schema, or none, only after its indexes. */

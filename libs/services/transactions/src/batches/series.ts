@@ -19,7 +19,7 @@ import { type Batch, BatchFinder } from './batch-finder.ts';
 import { BatchSize } from './batch-size.ts';
 import type { Checkpoint, Effects } from './checkpoint.ts';
 import { findRepeatedKey } from './repeated-key.ts';
-import { readColumn, type StatementAccess } from './statement-rows.ts';
+import { readColumn, readRows, type StatementAccess } from './statement-rows.ts';
 
 /** Attempts in a row without progress. Each of their requests has its own deadline. */
 const ATTEMPTS_MAX = 100;
@@ -154,6 +154,7 @@ class Batches<T> {
       if (progress?.pinned === undefined) {
         await checkExpiries(this.#run, this.#outline);
         await checkInsertedKeys(this.#run, this.#outline);
+        await checkProposedValues(this.#run, this.#outline);
       }
       this.#total = progress?.total ?? (await this.#finder.count(divisibleBy));
     }
@@ -218,6 +219,19 @@ async function checkInsertedKeys<T>(run: BatchRun<T>, { insertedKeys }: ChangeOu
   const key = await findRepeatedKey(() => readColumn(run, { text, parameters: run.parameters }, column));
   if (key === undefined) return;
   const detail = `SELECT returns the key ${JSON.stringify(key.slice(0, 100))} twice`;
+  throw new HoldfastError('HF_QUERY_INVALID', { detail });
+}
+
+/** Likewise, it would update a row that an earlier one has written, which a single transaction refuses. */
+async function checkProposedValues<T>(run: BatchRun<T>, { proposedValues }: ChangeOutline): Promise<void> {
+  if (proposedValues === undefined) return;
+  const { text, list } = proposedValues;
+  async function* read(): AsyncGenerator<string, void, undefined> {
+    for await (const row of readRows(run, { text, parameters: run.parameters })) yield* await list(row);
+  }
+  if ((await findRepeatedKey(read)) === undefined) return;
+  const detail =
+    'ON CONFLICT DO UPDATE cannot affect a row a second time, and SELECT returns a value of its target twice: find it with GROUP BY … HAVING COUNT(*) > 1';
   throw new HoldfastError('HF_QUERY_INVALID', { detail });
 }
 

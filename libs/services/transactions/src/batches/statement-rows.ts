@@ -17,10 +17,19 @@ export async function* readColumn(
   request: Pick<StatementRequest, 'text' | 'parameters' | 'transaction'>,
   column: string,
 ): AsyncGenerator<unknown, void, undefined> {
+  for await (const row of readRows(access, request))
+    yield (JSON.parse(row) as Record<string, unknown>)[column];
+}
+
+/** All results of a query, as JSON texts. @throws HoldfastError */
+export async function* readRows(
+  access: StatementAccess,
+  request: Pick<StatementRequest, 'text' | 'parameters' | 'transaction'>,
+): AsyncGenerator<string, void, undefined> {
   let cursor: string | undefined;
   do {
     const page = await access.client.statements.page({ ...request, cursor });
-    for (const row of page.rows) yield (JSON.parse(row) as Record<string, unknown>)[column];
+    yield* page.rows;
     ({ cursor } = page);
     if (cursor !== undefined) access.checkStop();
   } while (cursor !== undefined);

@@ -126,6 +126,7 @@ export class ChangeRunner implements ChangeCommitter {
       // Only the next attempt can tell why a range cannot evaluate a row.
       if (error.code === 'HF_PRECONDITION_FAILED' || saved.isInRanges === true)
         return { conflict: { ...conflict, remedy: conflict.remedy ?? 'avoided' }, keys };
+      if (await evaluation.isOvertaken(error)) return { conflict, keys };
       result = await record.commit(NO_WRITES, evaluation.refuse(error));
     }
     return result === undefined ? { conflict, keys } : { result };

@@ -34,7 +34,8 @@ import { enumerateOptions } from './every-option.ts';
 import { drawFocus, Generator, OPERATION_NAMES, WEIGHTS } from './generator.ts';
 import type { Change, ChangeLog } from './history.ts';
 import { Knowledge } from './knowledge.ts';
-import { LISTED_KEYSPACE, ListModel } from './lists/list-model.ts';
+import { LISTED_KEYSPACE, ListModel, reshape } from './lists/list-model.ts';
+import { UPSERTED_KEYSPACE, UpsertModel } from './lists/upsert-model.ts';
 import { type EventName, EVENTS, isUnknown, pairName, Recorder } from './recorder.ts';
 import type { OperationName, Request } from './request.ts';
 import { KEYSPACE_NAMES, KEYSPACES, type RowKey } from './schema.ts';
@@ -64,7 +65,7 @@ export interface ModelTestOptions {
   readonly hasFeeds?: boolean | undefined;
   /** Further sessions write to a keyspace whose schema changes. Default: true. */
   readonly hasSchemas?: boolean | undefined;
-  /** Whether sessions send lists of statements. Default: yes. */
+  /** Whether sessions send lists of statements and upserts. Default: yes. */
   readonly hasLists?: boolean | undefined;
   /** Most indexes are global, so most writes are transactions. Default: true. */
   readonly hasGlobalIndexes?: boolean | undefined;
@@ -84,6 +85,7 @@ export const EXPECTED_PAIRS: readonly string[] = [
   'backup and restore',
   'write with a schema',
   'list of statements',
+  'upsert',
 ].flatMap((operation) => EVENTS.map((event) => pairName(operation, event)));
 
 /** Longer than any run, so that the whole change log can be read at the end. */
@@ -106,6 +108,7 @@ const LEADERLESS_SESSIONS = 5;
 const FEED_SESSIONS = 3;
 const LIST_SESSIONS = 2;
 const LIST_RESHAPE_MS = 1000;
+const UPSERT_PAUSE_MS = 100;
 const SCHEMA_SESSIONS = 3;
 const SCHEMA_CHANGE_MS = 500;
 const INDEX_CHANGE_MS = 500;
@@ -147,6 +150,7 @@ export class ModelTest implements Workload {
   readonly #feeds: FeedModel | undefined;
   readonly #schemas: SchemaModel | undefined;
   readonly #lists: ListModel | undefined;
+  readonly #upserts: UpsertModel | undefined;
   #firstRevision = 0;
 
   constructor(options: ModelTestOptions) {
@@ -159,6 +163,7 @@ export class ModelTest implements Workload {
       options.hasCoordination === false || options.hasFeeds === false ? undefined : new FeedModel();
     this.#schemas = options.hasSchemas === false ? undefined : new SchemaModel();
     this.#lists = options.hasLists === false ? undefined : new ListModel();
+    this.#upserts = options.hasLists === false ? undefined : new UpsertModel();
     this.#context = { clock, recorder: this.recorder, knowledge: new Knowledge(), deadlineMs, http };
     this.#operator = new Session(-1, clients[0], { ...this.#context, deadlineMs: SETTLE_MS_MAX / 4 });
     this.#addWorkers();
@@ -205,6 +210,13 @@ export class ModelTest implements Workload {
         succeeds(client.keyspaces.create(LISTED_KEYSPACE, {}, call)),
       );
       await this.#until(`${LISTED_KEYSPACE} is filled`, () => succeeds(lists.fill(session)));
+    }
+    const upserts = this.#upserts;
+    if (upserts !== undefined) {
+      await this.#until(`${UPSERTED_KEYSPACE} is created`, () =>
+        succeeds(client.keyspaces.create(UPSERTED_KEYSPACE, {}, call)),
+      );
+      await this.#until(`${UPSERTED_KEYSPACE} has its index`, () => upserts.prepare(session));
     }
     // Otherwise all keyspaces would begin in one range.
     for (const [keyspace, key] of FIRST_SPLITS) {
@@ -307,7 +319,21 @@ export class ModelTest implements Workload {
     if (lists !== undefined) {
       for (let i = 0; i < LIST_SESSIONS; i++)
         this.#addWorker(client(i), thinkMs, (session) => (own) => lists.transfer(session, own));
-      this.#addWorker(backups.client, LIST_RESHAPE_MS, (session) => (own) => lists.reshape(session, own));
+      this.#addWorker(
+        backups.client,
+        LIST_RESHAPE_MS,
+        (session) => (own) => reshape(session, LISTED_KEYSPACE, own),
+      );
+    }
+    const upserts = this.#upserts;
+    if (upserts !== undefined) {
+      for (let i = 0; i < LIST_SESSIONS; i++)
+        this.#addWorker(client(i), UPSERT_PAUSE_MS, (session) => (own) => upserts.upsert(session, own));
+      this.#addWorker(
+        backups.client,
+        LIST_RESHAPE_MS,
+        (session) => (own) => reshape(session, UPSERTED_KEYSPACE, own),
+      );
     }
     const schemas = this.#schemas;
     if (schemas !== undefined) {
@@ -397,6 +423,9 @@ export class ModelTest implements Workload {
     const lists = this.#lists;
     if (lists !== undefined)
       await this.#until(`${LISTED_KEYSPACE} is read`, () => lists.check(this.#operator));
+    const upserts = this.#upserts;
+    if (upserts !== undefined)
+      await this.#until(`${UPSERTED_KEYSPACE} is read`, () => upserts.check(this.#operator));
     const schemas = this.#schemas;
     if (schemas !== undefined)
       await this.#until(`${TYPED_KEYSPACE} is read`, () => schemas.check(this.#operator));

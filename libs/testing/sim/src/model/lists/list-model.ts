@@ -76,16 +76,6 @@ export class ListModel {
     Object.assign(transfer, judge(id, endings));
   }
 
-  /** Splits or merges the keyspace. */
-  async reshape(session: Session, random: Random): Promise<void> {
-    const change = session.client.cluster[randomPick(random, ['split', 'split', 'merge'] as const)](
-      LISTED_KEYSPACE,
-      randomPick(random, ['', 'c', 'e']),
-      session.call,
-    );
-    await session.attempt(change, CONFLICT, 'HF_BAD_REQUEST');
-  }
-
   /** Reads all accounts after the last transfer. Returns false if it has to be repeated. @throws Violation */
   async check(session: Session): Promise<boolean> {
     const query = session.client.query<Account & { _key: string }>(
@@ -120,6 +110,16 @@ export class ListModel {
     }
     return true;
   }
+}
+
+/** Splits or merges a keyspace. */
+export async function reshape(session: Session, keyspace: string, random: Random): Promise<void> {
+  const change = session.client.cluster[randomPick(random, ['split', 'split', 'merge'] as const)](
+    keyspace,
+    randomPick(random, ['', 'c', 'e']),
+    session.call,
+  );
+  await session.attempt(change, CONFLICT, 'HF_BAD_REQUEST');
 }
 
 function drawStatements(id: number, random: Random): readonly Statement[] {

@@ -34,10 +34,11 @@ export type { GlobalIndexes } from './coordinator/global-lookup.ts';
 export { type CoordinatorOptions, QueryCoordinator } from './coordinator/query-coordinator.ts';
 export { encodeStatementCursor } from './coordinator/statement-cursor.ts';
 export { applyStep, type Content, isRelativeStep } from './change/pending-steps.ts';
+export { PendingWrites } from './change/pending-writes.ts';
 export { listParameterStrings } from './coordinator/transaction-view.ts';
 export type { Change, ChangeCommitter, Evaluation } from './coordinator/change.ts';
 export type { Committed, SavedResult } from './coordinator/change-result.ts';
-export { ATOMIC_ROWS_MAX, BATCH_ROWS_MAX, ExcessError } from './language/atomic-limits.ts';
+export { BATCH_ROWS_MAX, ExcessError } from './language/atomic-limits.ts';
 export {
   type ChangedRows,
   type GrantedRows,

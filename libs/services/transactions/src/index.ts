@@ -7,7 +7,6 @@ export { StatementError } from './changes/statement-error.ts';
 export { type Attempt, FIRST_KEY, type ReadInterval, readName } from './interactive/attempt.ts';
 export { CoordinatedParts, toFence } from './interactive/coordinated-parts.ts';
 export { InteractiveTransactions } from './interactive/interactive-transactions.ts';
-export type { PendingWrites } from './interactive/pending-writes.ts';
 export type { PageRunner, TransactionStatements } from './interactive/transaction-statements.ts';
 export { ListTransactions } from './lists/list-transactions.ts';
 export {

@@ -1,5 +1,5 @@
 import { copyBytes, EMPTY_BYTES, type Revision } from '@holdfast/io';
-import { applyStep, type Content, isRelativeStep } from '@holdfast/query';
+import { applyStep, type Content, isRelativeStep, type PendingWrites } from '@holdfast/query';
 import {
   capture,
   execute,
@@ -15,7 +15,6 @@ import { checkMethods } from './arguments/signature.ts';
 import {
   type Attempt,
   FIRST_KEY,
-  type PendingWrites,
   type ReadInterval,
   readName,
   type TransactionStatements,

@@ -12,6 +12,7 @@ import type { Parameters } from '../bind/bindings.ts';
 import type { ResultColumn } from '../bind/result-columns.ts';
 import type { StatementKind } from '../change/plan-statement.ts';
 import type { PlanStep } from '../plan/explain.ts';
+import type { PendingWrites } from '../change/pending-writes.ts';
 
 export interface StatementRequest extends Parameters {
   readonly text: string;
@@ -83,6 +84,8 @@ export interface TransactionState {
    * pages of a statement need the same ones.
    */
   readonly writes: readonly RequestedStep[];
+  /** Takes the place of `writes` for a runner in this process, so that they are not copied for each statement. */
+  readonly pending?: PendingWrites | undefined;
   /** `writes` has only the steps of the keys that are parameters, or elements of parameters. See {@link TransactionEffects.needsAllWrites}. */
   readonly isPartial?: boolean | undefined;
   /** The statement takes no key plan, so it returns no evaluated steps, and one check for each range instead of one for each key. */

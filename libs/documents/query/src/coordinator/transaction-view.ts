@@ -27,6 +27,7 @@ import {
 } from '@holdfast/wire';
 import type { PinnedBindings } from '../bind/bindings.ts';
 import { applySteps, isRelativeStep } from '../change/pending-steps.ts';
+import { PendingWrites } from '../change/pending-writes.ts';
 import type { RowWrite } from '../change/row-writes.ts';
 import type { Partition } from '../execute/gather.ts';
 import { SelectRunner } from '../execute/page.ts';
@@ -81,15 +82,14 @@ export class TransactionView {
   readonly #request: StatementRequest;
   #interval: KeyInterval | undefined;
   readonly #pacing: Pacing;
-  /** The steps of each key, by keyspace and `keyText`. */
-  readonly #pending = new Map<string, Map<string, RequestedStep[]>>();
+  readonly #pending: PendingWrites;
   readonly #checks: RequestedCheck[] = [];
   readonly #writes: RequestedStep[] = [];
   /** The intervals of the checks. */
   readonly #scopes: string[] = [];
   #reads = 0;
-  /** The steps of keys that have turned out to have no stored value. */
-  readonly #creating = new Set<readonly RequestedStep[]>();
+  /** The first steps of keys that have turned out to have no stored value. */
+  readonly #creating = new Set<RequestedStep>();
   #completeKeys: ReadonlySet<string> | undefined;
   #needsExpiry: boolean | undefined;
   #pinned: string | undefined;
@@ -103,13 +103,7 @@ export class TransactionView {
     this.#request = request;
     this.#interval = state.interval;
     this.#pacing = pacing;
-    for (const step of state.writes) {
-      const name = String(step.keyspace);
-      const keys = this.#pending.get(name) ?? new Map<string, RequestedStep[]>();
-      const steps = keys.get(keyText(step.key)) ?? [];
-      steps.push(step);
-      this.#pending.set(name, keys.set(keyText(step.key), steps));
-    }
+    this.#pending = state.pending ?? new PendingWrites(state.writes);
   }
 
   get effects(): TransactionEffects {
@@ -146,19 +140,17 @@ export class TransactionView {
       this.#completeKeys ??= listParameterStrings(this.#request.parameters);
       if (!this.#completeKeys.has(decodeUtf8(key) ?? '')) throw new PartialWritesError();
     }
-    return this.#pending.get(keyspace)?.get(keyText(key)) ?? [];
+    return this.#pending.ofKey(keyspace, key);
   }
 
   /** @throws PartialWritesError */
   open({ plan, keys }: SentStatement, reader: RowReader): TransactionQuery {
     if (this.#isPartial) throw new PartialWritesError();
     const { keyspace } = plan;
-    const pending = [...(this.#pending.get(keyspace)?.values() ?? [])];
-    const possible = pending.length === 0 ? [] : deriveRowKeys(plan, keys);
-    this.#pacing.charge(pending.length * possible.length);
-    const written = pending
-      .map((steps) => ({ key: steps[0].key, steps }))
-      .filter(({ key }) => isAmong(key, possible));
+    const count = this.#pending.countKeys(keyspace);
+    const possible = count === 0 ? [] : deriveRowKeys(plan, keys);
+    this.#pacing.charge(count * possible.length);
+    const written = this.#pending.within(keyspace, possible).map((steps) => ({ key: steps[0].key, steps }));
     const puts = written
       .filter(({ steps }) => steps.some(({ kind }) => kind !== OpKind.delete))
       .sort((a, b) => compareBytes(a.key, b.key));
@@ -189,9 +181,9 @@ export class TransactionView {
     for (const write of writes) {
       const step = { ...toStep(write), keyspace };
       const { kind, key, value, contentType } = step;
-      const steps = write.kind === 'update' ? this.#pending.get(keyspace)?.get(keyText(key)) : undefined;
+      const steps = write.kind === 'update' ? this.#pending.ofKey(keyspace, key) : [];
       this.#writes.push(
-        steps ? { kind, keyspace, key, value, contentType, ...this.#findLifetime(steps) } : step,
+        steps.length > 0 ? { kind, keyspace, key, value, contentType, ...this.#findLifetime(steps) } : step,
       );
     }
   }
@@ -199,7 +191,7 @@ export class TransactionView {
   /** The options of a put that takes the place of these steps. Their time to live has not begun. */
   #findLifetime(steps: readonly RequestedStep[]): Pick<RequestedStep, 'ttlMs' | 'lease' | 'patchFlags'> {
     const at = steps.findLastIndex((step) => !keepsExpiry(step));
-    if (at === -1 && !this.#creating.has(steps)) return { patchFlags: KEEP_TTL };
+    if (at === -1 && !this.#creating.has(steps[0])) return { patchFlags: KEEP_TTL };
     const { ttlMs, lease } = steps[at === -1 || steps[at].kind === OpKind.delete ? at + 1 : at];
     return { ttlMs, lease };
   }
@@ -234,7 +226,7 @@ export class TransactionView {
   ): Promise<Row | undefined> {
     const isRelative = isRelativeStep(steps[0]);
     const base = isRelative ? await readStored() : undefined;
-    if (isRelative && base === undefined) this.#creating.add(steps);
+    if (isRelative && base === undefined) this.#creating.add(steps[0]);
     const row = await applySteps(base, steps, this.#pacing);
     if (row === undefined) return row;
     this.#needsExpiry ??= parseQuery(this.#request.text).rowColumns.has('_expires_at');

@@ -1,5 +1,5 @@
 import { asError, compareBytes, EMPTY_BYTES, equalBytes, keyText, type Revision } from '@holdfast/io';
-import type { StatementPage, TransactionEffects } from '@holdfast/query';
+import { PendingWrites, type StatementPage, type TransactionEffects } from '@holdfast/query';
 import {
   type CallOptions,
   execute,
@@ -10,7 +10,6 @@ import {
 } from '@holdfast/transport';
 import { badRequest, Consistency, HoldfastError, keyBehind, OpKind } from '@holdfast/wire';
 import { CoordinatedParts } from './coordinated-parts.ts';
-import { PendingWrites } from './pending-writes.ts';
 
 /** A key that an attempt has read, with its revision; 0 = it had no value. */
 export type Read = Pick<RequestedCheck, 'keyspace' | 'key' | 'revision'>;

@@ -2,6 +2,7 @@ import { EMPTY_BYTES, type Revision, utf8 } from '@holdfast/io';
 import {
   type Content,
   isWriting,
+  type PendingWrites,
   type StatementPage,
   type StatementRequest,
   type StatementRunner,
@@ -11,7 +12,6 @@ import {
 import type { RequestedStep } from '@holdfast/transport';
 import { HoldfastError, keyBehind } from '@holdfast/wire';
 import type { Attempt, ReadInterval, StatementRead } from './attempt.ts';
-import type { PendingWrites } from './pending-writes.ts';
 import { selectWrites } from '../lists/list-pages.ts';
 import { LIST_STATEMENTS_MAX, type ListRunner } from '../lists/statement-list.ts';
 
@@ -26,7 +26,10 @@ const KEPT_ROWS_MAX = 100;
 const READS_TIME = /\b(?:NOW|CURRENT_TIMESTAMP)/i;
 
 /** Runs one statement or several. */
-export type PageRunner = StatementRunner & Pick<ListRunner, 'pages'>;
+export interface PageRunner extends StatementRunner, Pick<ListRunner, 'pages'> {
+  /** Its requests are few and stay in this process, so each has all pending writes. */
+  readonly takesAllWrites?: boolean | undefined;
+}
 
 /** The reads of an earlier attempt whose checks have held at a later revision. */
 export interface HeldReads {
@@ -268,7 +271,8 @@ export class TransactionStatements {
     pending: PendingWrites,
     position: number,
   ): TransactionState {
-    const isPartial = requests.some(({ text }) => this.#unnamed.has(text)) ? false : undefined;
+    const needsAll = this.#statements.takesAllWrites ?? requests.some(({ text }) => this.#unnamed.has(text));
+    const isPartial = needsAll ? false : undefined;
     return selectWrites(pending, requests, { isChecked: this.#attempt.isChecked, isPartial }, position);
   }
 

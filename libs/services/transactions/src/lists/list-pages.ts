@@ -3,12 +3,12 @@ import {
   isWriting,
   listKeyspaceNames,
   listParameterStrings,
+  PendingWrites,
   type StatementPage,
   type StatementRunner,
   type TransactionState,
 } from '@holdfast/query';
 import { HoldfastError, withDetail } from '@holdfast/wire';
-import { PendingWrites } from '../interactive/pending-writes.ts';
 import type { ListedStatement, ListPagesRequest } from './statement-list.ts';
 
 /** The most statements of one list that run at the same time. */
@@ -33,26 +33,21 @@ export async function readListPages(
   const pending = new PendingWrites(transaction.writes);
   let { revision = 0 } = request;
 
-  const read = async (statement: ListedStatement): Promise<StatementPage> => {
-    const send = (state: TransactionState): Promise<StatementPage> => {
-      const deadlineMs = Math.ceil(endsAtMs - clock.monotonicMs());
-      if (deadlineMs <= 0) throw new HoldfastError('HF_DEADLINE_EXCEEDED');
-      const { text, parameters, parameterTypes } = statement;
-      const at = revision === 0 ? undefined : revision;
-      return runner.page({
-        text,
-        parameters,
-        parameterTypes,
-        revision: at,
-        transaction: state,
-        deadlineMs,
-        signal,
-      });
-    };
-    const state = selectWrites(pending, [statement], { isChecked, isPartial: isPartial || undefined });
-    const page = await send(state);
-    if (isPartial || page.transaction?.needsAllWrites !== true) return page;
-    return send(selectWrites(pending, [statement], { isChecked, isPartial: false }));
+  // No statement runs while steps are added.
+  const state = { writes: [], pending, isChecked, isPartial };
+  const read = async ({ text, parameters, parameterTypes }: ListedStatement): Promise<StatementPage> => {
+    const deadlineMs = Math.ceil(endsAtMs - clock.monotonicMs());
+    if (deadlineMs <= 0) throw new HoldfastError('HF_DEADLINE_EXCEEDED');
+    const at = revision === 0 ? undefined : revision;
+    return runner.page({
+      text,
+      parameters,
+      parameterTypes,
+      revision: at,
+      transaction: state,
+      deadlineMs,
+      signal,
+    });
   };
 
   const pages: StatementPage[] = [];

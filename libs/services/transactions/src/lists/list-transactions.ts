@@ -128,6 +128,7 @@ export class ListTransactions implements ListRunner {
     const runner = {
       page: caller.statements.page.bind(caller.statements),
       pages: (list: ListPagesRequest) => this.pages(list, caller.statements),
+      takesAllWrites: true,
     };
     const { deadlineMs = this.#transport.deadlineMs, signal } = request;
     const endsAtMs = this.#transport.clock.monotonicMs() + deadlineMs;

@@ -582,16 +582,18 @@ const KeyInterval_7c83 = is.object({
   end: is.byteArray,
   start: is.byteArray,
 }, 'end', 'start');
-const TransactionState_312a = is.object({
+const PendingWrites_f8a9 = is.implementing('of the type PendingWrites', 'countKeys', 'add', 'findExcess', 'ofKey', 'within', 'list');
+const TransactionState_ec95 = is.object({
   changedRowsMax: is.number,
   interval: KeyInterval_7c83,
   isChecked: is.boolean,
   isPartial: is.boolean,
+  pending: PendingWrites_f8a9,
   pinned: is.unicode,
   readCommitted: is.boolean,
   writes: is.arrayOf(RequestedStep_dbc2),
 }, 'writes');
-const StatementRequest_6770 = is.object({
+const StatementRequest_1557 = is.object({
   atomic: is.oneOf(false),
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
   cursor: is.unicode,
@@ -616,7 +618,7 @@ const StatementRequest_6770 = is.object({
   signal: AbortSignalLike_a4c7,
   tenant: is.number,
   text: is.unicode,
-  transaction: TransactionState_312a,
+  transaction: TransactionState_ec95,
 }, 'parameters', 'text');
 const DeliveryMeter_a49d = is.implementing('of the type DeliveryMeter', 'payForMessage', 'refundDeliveries');
 const WriteOptions_5b4a = is.object({
@@ -1401,7 +1403,7 @@ export const CLIENT = {
   watch: throws({ query: WatchQuery_80fe, sink: WatchSink_0357 }),
 };
 export const STATEMENTS = {
-  page: rejects({ request: StatementRequest_6770 }),
+  page: rejects({ request: StatementRequest_1557 }),
 };
 export const COORDINATION = {
   grantLease: rejects({ ttlMs: is.number, options: is.optional(WriteOptions_5b4a) }),

@@ -1,7 +1,8 @@
-import { keyText } from '@holdfast/io';
-import { ATOMIC_ROWS_MAX, isRelativeStep } from '@holdfast/query';
+import { type KeyInterval, keyText } from '@holdfast/io';
 import type { RequestedStep } from '@holdfast/transport';
 import { HoldfastError, TRANSACTION_BYTES_MAX } from '@holdfast/wire';
+import { ATOMIC_ROWS_MAX } from '../language/atomic-limits.ts';
+import { isRelativeStep } from './pending-steps.ts';
 
 interface Entry {
   readonly step: RequestedStep;
@@ -76,6 +77,17 @@ export class PendingWrites {
   /** The steps of one key, in order. */
   ofKey(keyspace: string, key: Uint8Array, position = this.#position): readonly RequestedStep[] {
     return listSteps(this.#keyspaces.get(keyspace)?.get(keyText(key)), position);
+  }
+
+  /** The steps of each written key in these intervals. */
+  within(keyspace: string, intervals: readonly KeyInterval[]): readonly (readonly RequestedStep[])[] {
+    // The texts have the order of their bytes, and are much faster to compare.
+    const bounds = intervals.map(({ start, end }) => [keyText(start), keyText(end)]);
+    const found: (readonly RequestedStep[])[] = [];
+    for (const [name, entry] of this.#keyspaces.get(keyspace) ?? [])
+      if (bounds.some(([start, end]) => start <= name && (end === '' || name < end)))
+        found.push(listSteps(entry, this.#position));
+    return found;
   }
 
   list(keyspaces = this.keyspaces, position = this.#position): readonly RequestedStep[] {

@@ -444,7 +444,8 @@ describe.each([
   ])('does not write outdated members over %j', async (newer) => {
     const read = await readBoard('outdated', { todo: [A, B] });
     await db.keyspace('default').set('outdated', newer);
-    for (const todo of [read.todo, read.todo.with(0, { ...read.todo[0], n: 9 })])
+    const edited = read.todo.map((item) => ({ ...item, n: item.n + 10 }));
+    for (const todo of [read.todo, read.todo.with(0, edited[0]), edited])
       await expect(boards().set('outdated', { ...read, todo })).rejects.toMatchObject(REFUSAL);
     expect(await readStored('outdated')).toEqual(newer);
   });

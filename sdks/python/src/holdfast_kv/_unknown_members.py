@@ -27,6 +27,8 @@ class Addition(NamedTuple):
     value: Any
     # The object was read in another place.
     has_moved: bool
+    # Those on the path to that place, such as `/0/2`.
+    indexes: str
 
     @property
     def pointer(self) -> str:
@@ -39,7 +41,7 @@ class _Origin(NamedTuple):
     # By `_name_model`.
     model: str
     members: dict[str, Any]
-    pointer: str = ""
+    path: Path = ()
     # The pointer to a collection of which the model has left out elements. No write can put those back.
     shortened: str | None = None
     # Only of a whole document: the origins of those objects that cannot carry their own.
@@ -71,7 +73,7 @@ def carry_unknown(stored: Any, read: Any, keyspace: str | None, model: Any) -> N
                 shortened = _to_pointer(path)
                 found += [(element, blank._replace(shortened=shortened)) for element in own]
         elif members := {name: part for name, part in document.items() if name not in known}:
-            found.append((own, blank._replace(members=members, pointer=_to_pointer(path))))
+            found.append((own, blank._replace(members=members, path=path)))
             if isinstance(own, Mapping) and any(map(omits_invalid, kinds)):
                 shortened = _to_pointer(path)
     if found or shortened is not None:
@@ -103,8 +105,10 @@ def list_additions(value: Any, document: Any, keyspace: str, model: Any) -> list
                 f"it would erase the elements of {origin.shortened or 'the value'} that its model has left "
                 "out; update the other fields, or use patch"
             )
+        has_moved = _to_pointer(origin.path) != _to_pointer(path)
+        indexes = "".join(f"/{step}" for step in origin.path if isinstance(step, int))
         additions += [
-            Addition(target, path, name, member, origin.pointer != _to_pointer(path))
+            Addition(target, path, name, member, has_moved, indexes)
             for name, member in origin.members.items()
             if name not in target
         ]
@@ -114,12 +118,12 @@ def list_additions(value: Any, document: Any, keyspace: str, model: Any) -> list
 def describe_carried(additions: list[Addition]) -> dict[str, Any]:
     """The member `carried` of the operation `assign`, for the additions that their targets have got."""
     carried: dict[str, Any] = {}
-    for target, path, name, *_ in additions:
+    for target, path, name, *_, indexes in additions:
         if name in target:
             parent = carried
             for step in path:
                 parent = parent.setdefault(str(step), {})
-            parent[name] = True
+            parent[name] = indexes or True
     return {"carried": carried} if carried else {}
 
 

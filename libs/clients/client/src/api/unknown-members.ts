@@ -20,11 +20,13 @@ export interface Addition {
   readonly pointer: string;
   /** The object was read in another place. */
   readonly hasMoved: boolean;
+  /** Those on the path to that place, such as `/0/2`. */
+  readonly indexes: string;
 }
 
 /** The member `carried` of the operation `assign`. */
 export interface Carried {
-  [nameOrIndex: string]: Carried | true;
+  [nameOrIndex: string]: Carried | string | true;
 }
 
 /** Where and how a document was read. */
@@ -42,6 +44,7 @@ interface Origin {
   readonly members: Members;
   /** With `*` for every index. */
   readonly pointer: string;
+  readonly indexes: string;
 }
 
 const ORIGIN = Symbol('holdfast.unknownMembers');
@@ -58,7 +61,13 @@ export function carryUnknown<T>(read: T, source: Source, isAlwaysMarked: boolean
     Object.keys(document).some((name) => !Object.hasOwn(own, name));
   if (!isAlwaysMarked && !someContainer(read, source.stored, hasUnknown)) return read;
   /** Copies the objects, because a model can return frozen and shared ones. */
-  const mark = (own: unknown, document: unknown, pointer: string, isOutermost: boolean): unknown => {
+  const mark = (
+    own: unknown,
+    document: unknown,
+    pointer: string,
+    indexes: string,
+    isOutermost: boolean,
+  ): unknown => {
     if ((own === document && !isOutermost) || !isContainer(own) || !isContainer(document)) return own;
     const isShort = Array.isArray(own) && Array.isArray(document) && own.length < document.length;
     if (isShort) source.shortened ??= pointer || 'the value';
@@ -70,19 +79,25 @@ export function carryUnknown<T>(read: T, source: Source, isAlwaysMarked: boolean
         Reflect.set(
           copy,
           name,
-          mark(own[name], document[name], enter(pointer, own, name), isOutermost && Array.isArray(own)),
+          mark(
+            own[name],
+            document[name],
+            enter(pointer, own, name),
+            Array.isArray(own) ? `${indexes}/${name}` : indexes,
+            isOutermost && Array.isArray(own),
+          ),
         );
     const members = Array.isArray(own)
       ? []
       : Object.entries(document).filter(([name]) => !Object.hasOwn(own, name));
     if (Array.isArray(own) ? isShort : isOutermost || members.length > 0) {
       const token = {};
-      ORIGINS.set(token, { source, members: Object.fromEntries(members), pointer });
+      ORIGINS.set(token, { source, members: Object.fromEntries(members), pointer, indexes });
       Reflect.set(copy, ORIGIN, token);
     }
     return Object.isFrozen(own) ? Object.freeze(copy) : copy;
   };
-  return mark(read, source.stored, '', true) as T;
+  return mark(read, source.stored, '', '', true) as T;
 }
 
 /** How a model has read a value in a keyspace, or the one of which it is a copy, if the value is marked. */
@@ -109,7 +124,7 @@ export function listAdditions(
   const [additions, sources] = [[] as Addition[], new Set<Source>()];
   const visit = (own: unknown, target: unknown, path: readonly string[], pointer: string): void => {
     if (!isContainer(own) || !isContainer(target) || !isAlike(own, target)) return;
-    const { source, members = {}, pointer: from } = findOrigin(own) ?? {};
+    const { source, members = {}, pointer: from, indexes = '' } = findOrigin(own) ?? {};
     if (source !== undefined && (source.keyspace === keyspace || source.schema === schema)) {
       if (source.shortened !== undefined && (path.length === 0 || Array.isArray(own)))
         throw badRequest(
@@ -125,6 +140,7 @@ export function listAdditions(
             value: member,
             pointer: toPointer(pointer, name),
             hasMoved: from !== pointer,
+            indexes,
           });
     }
     for (const name of Object.keys(own))
@@ -138,11 +154,11 @@ export function listAdditions(
 /** Of the additions that their targets have got. */
 export function describeCarried(additions: readonly Addition[]): Carried | undefined {
   let carried: Carried | undefined;
-  for (const { target, path, name } of additions) {
+  for (const { target, path, name, indexes } of additions) {
     if (!Object.hasOwn(target, name)) continue;
     let parent = (carried ??= Object.create(null) as Carried);
     for (const step of path) parent = (parent[step] ??= Object.create(null) as Carried) as Carried;
-    parent[name] = true;
+    parent[name] = indexes || true;
   }
   return carried;
 }

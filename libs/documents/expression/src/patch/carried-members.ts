@@ -8,7 +8,7 @@ export function parseCarried(json: Uint8Array): Carried {
   let end = 0;
   const parseObject = (at: number): Carried => {
     if (json[at] !== Char.openObject)
-      throw new PatchError('malformed', 'carried must be an object of true and such objects');
+      throw new PatchError('malformed', 'carried must be an object of true, indexes and such objects');
     const carried = new Map<string, Carried>();
     end = visitItems(json, at, (value, name, nameEnd) => {
       carried.set(readName(json, name, nameEnd), parse(value));
@@ -17,9 +17,9 @@ export function parseCarried(json: Uint8Array): Carried {
     return carried;
   };
   const parse = (at: number): Carried => {
-    if (json[at] !== Char.lowerT) return parseObject(at);
+    if (json[at] !== Char.lowerT && json[at] !== Char.quote) return parseObject(at);
     end = findEnd(json, at);
-    return true;
+    return json[at] === Char.quote ? readName(json, at, end) : '';
   };
   return parseObject(0);
 }
@@ -30,7 +30,7 @@ export function listCarriedNames(
   names = new Set<string>(),
 ): ReadonlySet<string> {
   for (const [name, inner] of typeof carried === 'object' ? carried : [])
-    if (inner === true) names.add(name);
+    if (typeof inner === 'string') names.add(name);
     else listCarriedNames(inner, names);
   return names;
 }

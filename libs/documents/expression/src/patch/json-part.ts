@@ -5,8 +5,11 @@ import type { WorkBudget } from '../value/work-budget.ts';
 /** Steps for each member or element that is listed, beyond one for each of its bytes. */
 export const ITEM_STEPS = 30;
 
-/** A member that the writer does not know, but has copied from an earlier read. Or the parts of a value that have such, by name or index. */
-export type Carried = true | ReadonlyMap<string, Carried>;
+/**
+ * For a member that the writer does not know, but has copied from an earlier read: the indexes on the path to it in that read, such as
+ * `/0/2`. Or the parts of a value that have such members, by name or index.
+ */
+export type Carried = string | ReadonlyMap<string, Carried>;
 
 /** The value `[start, end)` of a text. As a member, it begins at its name. */
 export interface Part {
@@ -20,7 +23,7 @@ export interface Part {
 export type Members = ReadonlyMap<string, Part>;
 
 export function isCarried({ carried }: Part): boolean {
-  return carried === true;
+  return typeof carried === 'string';
 }
 
 /** Of members with the same name, the last one counts. */

@@ -28,6 +28,8 @@ export interface Tree {
   readonly hidden: Members;
   /** At any depth. */
   hasHidden: boolean;
+  /** Of an element. */
+  index: number | undefined;
   outline: string | undefined;
 }
 
@@ -58,6 +60,7 @@ export function* buildTree(
       children: NONE,
       hidden: NONE,
       hasHidden: false,
+      index: undefined,
       outline: undefined,
     };
   yield;
@@ -73,13 +76,17 @@ export function* buildTree(
     children,
     hidden,
     hasHidden: false,
+    index: undefined,
     outline: undefined,
   };
   if (members === undefined) {
     const elements = listElements(part, budget);
     const items = enterItems(known, elements.length, budget);
-    for (const [index, element] of elements.entries())
-      children.set(String(index), yield* buildTree(element, items, isHidden, budget, tree));
+    for (const [index, element] of elements.entries()) {
+      const child = yield* buildTree(element, items, isHidden, budget, tree);
+      child.index = index;
+      children.set(String(index), child);
+    }
   } else {
     const object = { members, fitting, isRoot: parent === undefined };
     for (const [name, member] of members) {
@@ -148,9 +155,7 @@ export function refuse(tree: Tree, member?: Part): PatchError {
   const [named = holder.part] = member ? [member] : holder.hidden.values();
   const steps = named === holder.part ? [] : [nameOf(named)];
   for (let at = holder; at.parent !== undefined; at = at.parent)
-    steps.unshift(
-      at.parent.kind === 'array' ? String([...at.parent.children.values()].indexOf(at)) : nameOf(at.part),
-    );
+    steps.unshift(at.index === undefined ? nameOf(at.part) : String(at.index));
   return new PatchError(
     'inapplicable',
     `the write could erase or misplace /${steps.join('/').slice(0, POINTER_LENGTH_MAX)}, which its model does not know. ` +

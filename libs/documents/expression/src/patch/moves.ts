@@ -45,8 +45,14 @@ export function checkMoves(stored: readonly Tree[], changes: Changes, budget: Wo
     fresh.filter(([{ hidden }]) => hidden.size > 0),
   );
 
-  // An object has moved if it is unchanged, or carries its hidden members.
-  for (const toKey of [(one: Tree) => `${toKnown(one)} ${toHidden(one)}`, toHidden]) {
+  // An object has moved if it is unchanged, or carries the hidden members that are still in the place where it was read.
+  const toOrigin = (one: Tree): string => {
+    const [member] = one.hidden.values();
+    return member === undefined
+      ? ''
+      : `${typeof member.carried === 'string' ? member.carried : findIndexes(one)} ${toHidden(one)}`;
+  };
+  for (const toKey of [(one: Tree) => `${toKnown(one)} ${toHidden(one)}`, toOrigin]) {
     const groups = groupBy(removed, toKey);
     for (const object of added) {
       const old = toKey(object) === '' ? undefined : groups.get(toKey(object))?.pop();
@@ -95,6 +101,10 @@ function hasOwnChange(value: Tree, old: Tree, budget: WorkBudget): boolean {
     const before = old.children.get(name);
     return child.kind === 'opaque' && outline(child, budget) !== (before ? outline(before, budget) : 'null');
   });
+}
+
+function findIndexes({ parent, index }: Tree): string {
+  return parent === undefined ? '' : findIndexes(parent) + (index === undefined ? '' : `/${index}`);
 }
 
 export function groupBy(trees: Iterable<Tree>, toKey: (tree: Tree) => string): ReadonlyMap<string, Tree[]> {

@@ -513,7 +513,7 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
       '{"p":{"u":1}}',
       '{"p":{"t":"c"}}',
     ]),
-    ...['true', 'false'].map((state) =>
+    ...['true', '"/0"', 'false'].map((state) =>
       patch(
         `[{"op":"assign","path":"","value":{"p":{"t":"a"},"c":2,"list":[{"k":3,"u":1},{"k":2}]},"known":{"members":{"p":{"anyOf":[{"tags":{"t":["a"]}},{"tags":{"t":["b"]},"required":["u"],"members":{"u":true}}]},"list":{"items":{"members":{"k":true}}}}},"carried":{"c":true,"list":{"0":{"u":${state}}}}}]`,
         ['0', '1', '2', '3', 'new'],

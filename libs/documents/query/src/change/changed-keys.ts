@@ -22,7 +22,8 @@ export function findChangedKeys(
   { insertion, plan }: PlannedStatement,
 ): ChangedKeys | undefined {
   const constant = findConstantKeys(parsed);
-  if (constant.size === 0) return undefined;
+  // With a unique index as its target, an INSERT can update a row with any key.
+  if (constant.size === 0 || insertion?.uniqueTarget !== undefined) return undefined;
   if (insertion !== undefined) {
     const keys = insertion.keys.map((key) => utf8(key));
     return { keys, greatest: keys.reduce((a, b) => (compareBytes(a, b) < 0 ? b : a)), where: undefined };

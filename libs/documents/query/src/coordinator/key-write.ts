@@ -23,9 +23,7 @@ export function takesKeyPlan(
 ): boolean {
   const { writable = rows.keys } = rows;
   if (plans === 'general' || keys.length > Math.min(KEY_WRITE_ROWS_MAX, plan.limit ?? Infinity)) return false;
-  // Without a target, the commit refuses a conflict in a unique index, and the general plan then skips the row.
-  if (insertion !== undefined && (insertion.uniqueTarget !== undefined || insertion.hasRepeatedKey))
-    return false;
+  if (insertion?.hasRepeatedKey === true) return false;
   // RETURNING is computed after the write, and must not fail then. Only a record limits the documents of several rows.
   if (
     returning !== undefined &&

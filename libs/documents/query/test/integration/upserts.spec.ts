@@ -34,8 +34,15 @@ const readAll = (client: DirectClient): Promise<Rows> =>
 const insert = (values: string, rest: string): string =>
   `INSERT INTO users (_key, email, n) VALUES ${values} ${rest}`;
 
+let sent = 0;
+
 describe.for<[string, (client: DirectClient, text: string, parameters?: unknown[]) => Promise<Rows>]>([
   ['alone', (client, text, parameters) => client.query<Rows[number]>(text, parameters).all()],
+  [
+    'with an idempotency key',
+    (client, text, parameters) =>
+      client.query<Rows[number]>(text, parameters, { idempotencyKey: `key-${++sent}` }).all(),
+  ],
   [
     'in a transaction',
     (client, text, parameters) => client.transaction((tx) => tx.query<Rows[number]>(text, parameters).all()),
@@ -273,15 +280,19 @@ it('checks each combination of values that it has seen as free, and no others', 
     }
   }));
 
-it('is applied once with an idempotency key, even after the index is gone', () =>
+it.for([
+  ['a', 'z'],
+  ['z', 'a'],
+])('updates the row %s for the key %s once, even after the index is gone', ([holder, proposed]) =>
   withUsers(['(email)'], async (client) => {
-    await client.query(insert("('a', 'x', 1)", ''));
-    const send = () =>
-      client.query(insert("('z', 'x', 1)", `${COUNT_UP} RETURNING n`), [], { idempotencyKey: 'once' }).all();
+    await client.query(insert(`('${holder}', 'x', 1)`, ''));
+    const text = insert(`('${proposed}', 'x', 1)`, `${COUNT_UP} RETURNING n`);
+    const send = () => client.query(text, [], { idempotencyKey: 'once' }).all();
     expect([await send(), await send()]).toEqual([[{ n: 2 }], [{ n: 2 }]]);
     await client.query('DROP INDEX u0 ON users');
     expect(await send()).toEqual([{ n: 2 }]);
-  }));
+  }),
+);
 
 const span = (start: string, end: string) => ({ start: utf8(start), end: utf8(end) });
 

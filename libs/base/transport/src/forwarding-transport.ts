@@ -35,10 +35,6 @@ export abstract class ForwardingTransport implements Transport {
     return this.inner.getBacklogMs?.(tenant) ?? 0;
   }
 
-  restartDeadlines(): void {
-    this.inner.restartDeadlines?.();
-  }
-
   get topology(): ClusterTopology | undefined {
     return this.inner.topology;
   }

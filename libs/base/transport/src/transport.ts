@@ -63,11 +63,6 @@ export interface Transport {
   readonly deadlineMs: number;
   /** Number of unsettled operations. */
   readonly pendingOps: number;
-  /**
-   * Starts the default deadlines of the calls in progress again, because the process has not been able to send or receive. No call is
-   * extended beyond two minutes in all, because a retry could then outlive the record of its idempotency key.
-   */
-  restartDeadlines?(): void;
   /** Why the last connection failed, while none has worked yet. */
   readonly lastError: HoldfastError | undefined;
   /** Undefined when a gateway stands between. */
@@ -94,12 +89,6 @@ export interface Transport {
    * before this returns. Undefined when the operation was rejected at once; the sink gets the error all the same.
    */
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined;
-
-  /**
-   * For the operations of one call that ends when all have ended. They can share a request, so that the result of each
-   * waits for the others. Absent where {@link submit} batches without such a wait.
-   */
-  together?(): Submitter;
 
   /** Gives up an operation of this transport, if its ticket still has this serial. */
   cancel(ticket: Ticket, serial: number, cause: unknown): void;

@@ -2,7 +2,8 @@ import { asError } from '@holdfast/io';
 import type { CallOptions, Transport } from '@holdfast/transport';
 import { DEADLINE_MS_MAX, HoldfastError } from '@holdfast/wire';
 import { cancelledError, closedError } from '../base/error-classification.ts';
-import { findFlow } from '../base/flow/flow-controlled-transport.ts';
+import { findFlow } from '../base/flow/admission.ts';
+import { Claim, LANE } from '../base/flow/lane.ts';
 
 /** The input of a bulk call: an array, or any other iterable, such as a generator or a stream. It is read as fast as it can be sent. */
 export type BulkInput<T> = Iterable<T> | AsyncIterable<T>;
@@ -14,13 +15,14 @@ interface ReadingCall extends CallOptions {
 
 /** Reads the input of a bulk call in groups, and converts its entries. It is at most one entry ahead of its groups. */
 export class BulkReader<Entry, Converted> {
+  /** The deadline of the call, and the place of its next group in the flow control. */
+  readonly claim: Claim;
   readonly #source:
     | { readonly isAsync: false; readonly iterator: Iterator<Entry> }
     | { readonly isAsync: true; readonly iterator: AsyncIterator<Entry> };
   readonly #convert: (entry: Entry) => Converted;
   readonly #sizeOf: (converted: Converted) => number;
   readonly #call: ReadingCall;
-  readonly #endsAtMs: number;
   /** Of a collection; 0 for an iterator. */
   readonly #length: number = 0;
   #readCount = 0;
@@ -37,7 +39,13 @@ export class BulkReader<Entry, Converted> {
     call: ReadingCall,
   ) {
     this.#call = call;
-    this.#endsAtMs = call.transport.clock.monotonicMs() + (call.deadlineMs ?? Number.POSITIVE_INFINITY);
+    this.claim = new Claim().begin(
+      LANE.bulk,
+      0,
+      'never',
+      call.transport.clock.monotonicMs(),
+      call.deadlineMs,
+    );
     this.#convert = convert;
     this.#sizeOf = sizeOf;
     if (!(Symbol.iterator in input)) {
@@ -70,6 +78,15 @@ export class BulkReader<Entry, Converted> {
     }
   }
 
+  /** The time at which a group is sent. @throws HoldfastError if the call has been aborted, or has no time left */
+  checkTime(): number {
+    const { transport, signal } = this.#call;
+    if (signal?.aborted === true) throw cancelledError(signal.reason);
+    const nowMs = transport.clock.monotonicMs();
+    if (nowMs >= this.claim.deadlineAtMs) throw lateGroupError();
+    return nowMs;
+  }
+
   /** Lets an iterator that was not read to its end free its resources. */
   close(): void {
     if (this.#isDone) return;
@@ -95,7 +112,7 @@ export class BulkReader<Entry, Converted> {
 
   async #readAsync(iterator: AsyncIterator<Entry>, bytesMax: number, countMax: number): Promise<Converted[]> {
     const { transport, signal } = this.#call;
-    const control = findFlow(transport)?.control;
+    const control = findFlow(transport);
     if (control?.isClosed === true) throw closedError();
     if (signal?.aborted === true) throw cancelledError(signal.reason);
     let reject: (error: HoldfastError) => void;
@@ -107,7 +124,7 @@ export class BulkReader<Entry, Converted> {
     const abort = (): void => interrupt(cancelledError(signal?.reason));
     signal?.addEventListener('abort', abort);
     const stopListening = control?.onClose(() => interrupt(closedError()));
-    const leftMs = Math.max(0, this.#endsAtMs - transport.clock.monotonicMs());
+    const leftMs = Math.max(0, this.claim.deadlineAtMs - transport.clock.monotonicMs());
     const cancelTimer =
       leftMs <= DEADLINE_MS_MAX
         ? transport.clock.schedule(leftMs, () => interrupt(lateGroupError()))
@@ -151,6 +168,6 @@ export class BulkReader<Entry, Converted> {
 }
 
 /** The error of a group for which the explicit deadline of its call has left no time. */
-export function lateGroupError(): HoldfastError {
+function lateGroupError(): HoldfastError {
   return new HoldfastError('HF_DEADLINE_EXCEEDED', { detail: 'the deadline of the call has passed' });
 }

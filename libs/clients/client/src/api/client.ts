@@ -36,8 +36,8 @@ import { checked, checkMethods } from './arguments/signature.ts';
 import { type Query, queryOver, toStatement } from './query/query.ts';
 import type { QueryOptions } from './options.ts';
 import type { Statement } from './query/sql-template.ts';
-import { isRefusal } from '../base/error-classification.ts';
-import { FlowControlledTransport, IsolatingTransport } from '../base/flow/flow-controlled-transport.ts';
+import { isControlled } from '../base/flow/admission.ts';
+import { FlowControlledTransport } from '../base/flow/flow-controlled-transport.ts';
 import {
   type ExpectedStatement,
   toListRequest,
@@ -58,7 +58,7 @@ import { type Activity, Session } from './coordination/session.ts';
 import { ContentTypes } from './content-type.ts';
 import { idempotencyKeyBytes } from './idempotency-key.ts';
 import { rejectGenerator } from './arguments/reject-generator.ts';
-import { startDeadline, Transaction } from './transaction.ts';
+import { Transaction } from './transaction.ts';
 import { KeyOperationMapper } from './key-operation-mapper.ts';
 import { Keyspace } from './keyspace.ts';
 
@@ -98,7 +98,7 @@ export class Client {
 
   readonly #transport: Transport;
   readonly #getInteractions: () => InteractiveTransactions;
-  readonly #lists: Omit<ListRunner, 'isRemote'>;
+  readonly #lists: ListRunner;
   readonly #pages: PageRunner;
   readonly #session: Session;
   readonly #contentTypes = new ContentTypes();
@@ -117,15 +117,17 @@ export class Client {
 
   /** Use `connect` or `open`. @internal */
   constructor({ random, coordination, isProxy = false, isolatesCalls = false, ...parts }: ClientParts) {
-    const Controlled = isolatesCalls ? IsolatingTransport : FlowControlledTransport;
-    const transport = isProxy ? parts.transport : new Controlled(parts.transport, random);
+    const transport =
+      isProxy || isControlled(parts.transport)
+        ? parts.transport
+        : new FlowControlledTransport(parts.transport, random);
     const statements = controlStatements(transport, parts.statements);
     this.#transport = transport;
     this.#session = new Session(coordination, transport.clock, random);
     // The transactions of one instance take turns after a conflict.
     const shared = isolatesCalls ? undefined : new InteractiveTransactions(transport, random);
     this.#getInteractions = () => shared ?? new InteractiveTransactions(transport, random);
-    this.#lists = controlLists(transport, parts.lists, random);
+    this.#lists = controlLists(transport, parts.lists);
     this.#pages = { page: (request) => statements.page(request), pages: (list) => this.#lists.pages(list) };
     this.cluster = parts.cluster;
     this.keyspaces = parts.keyspaces;
@@ -255,11 +257,11 @@ export class Client {
     perform: (transaction: Transaction) => Promise<R> | R,
     options: CallOptions = {},
   ): Promise<R> {
-    return controlTransaction(this.#transport, options, (left) =>
+    return controlTransaction(this.#transport, options, (left, getEndMs) =>
       this.#getInteractions().run<R>({
         ...left,
         runner: this.#pages,
-        getEndMs: startDeadline(this.#transport, left),
+        getEndMs,
         perform(attempt, statements) {
           const result = perform(new Transaction(attempt, statements));
           const check = (value: R): R => {
@@ -342,7 +344,7 @@ export class Client {
       { deadlineMs, signal },
       {
         send: (left) => this.#session.coordination.take({ ...rate, keyspace, name }, left),
-        isRepeatable: isRefusal,
+        resend: 'refusal',
       },
     );
   }
@@ -357,7 +359,7 @@ export class Client {
       { deadlineMs, signal },
       {
         send: (left) => this.#session.coordination.inspectRateLimit({ ...rate, keyspace, name }, left),
-        isRepeatable: isRefusal,
+        resend: 'refusal',
       },
     );
   }

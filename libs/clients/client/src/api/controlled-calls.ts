@@ -1,5 +1,4 @@
 /** The flow control of the calls that are no single operations (ADR 0172). A client that acts for others makes them at once. */
-import type { Random } from '@holdfast/io';
 import {
   classifyStatement,
   isUpdateOrDelete,
@@ -8,173 +7,133 @@ import {
   type StatementRequest,
   type StatementRunner,
 } from '@holdfast/query';
-import {
-  generateStatementKey,
-  isWritingList,
-  type ListedStatement,
-  type ListRunner,
-} from '@holdfast/transactions';
+import type { ListedStatement, ListRunner } from '@holdfast/transactions';
 import { type CallOptions, capture, type Transport } from '@holdfast/transport';
 import { DEADLINE_MS_MAX, HoldfastError } from '@holdfast/wire';
-import { finalError, isRefusal } from '../base/error-classification.ts';
-import { findFlow } from '../base/flow/flow-controlled-transport.ts';
-import { Claim } from '../base/flow/lane.ts';
-import { FLOW_BATCH_BYTES, FLOW_DEADLINE_SHARE, FLOW_REQUEST_BYTES } from '../base/limits.ts';
-import { chooseScope } from '../base/retry/idempotent-writes.ts';
+import { findFlow, isControlled } from '../base/flow/admission.ts';
+import { Call } from '../base/flow/call.ts';
+import { FlowControlledTransport } from '../base/flow/flow-controlled-transport.ts';
+import { Claim, LANE, type Resend } from '../base/flow/lane.ts';
+import {
+  FLOW_BATCH_BYTES,
+  FLOW_DEADLINE_SHARE,
+  FLOW_REQUEST_BYTES,
+  FLOW_RESEND_MS_MAX,
+  TRANSACTION_DEADLINES,
+} from '../base/limits.ts';
 import { passedByAllRanges } from '../base/retry/write-windows.ts';
 
 interface ControlledRequest<Options, Result> {
   /** The cost of its content. Default 0. */
   readonly bytes?: number;
-  /** Gets the options with what is left of an explicit deadline. */
-  readonly send: (options: Options) => Promise<Result>;
-  /** Whether it can be sent again after this error, although a proxy may have delivered another copy of it. Default: no. */
-  readonly isRepeatable?: (error: HoldfastError, isCongested: boolean) => boolean;
-  /** See {@link Claim.isChange}. */
-  readonly isChange?: boolean;
-  /** It continues a large change. */
-  readonly isBatch?: boolean;
+  /** Default: never. */
+  readonly resend?: Resend;
+  /** @param call only if this process does the work of the gateway, and so calls this for each attempt */
+  readonly send: (options: Options, call?: Call) => Promise<Result>;
+  /** Set if the work of the gateway ignores a signal: whether giving it up leaves the outcome unknown. */
+  readonly mayWrite?: () => boolean;
 }
 
 /** Sends a request when the window has room for it. */
-export async function controlRequest<Options extends CallOptions, Result>(
+export function controlRequest<Options extends CallOptions, Result>(
   transport: Transport,
-  given: Options,
-  { bytes = 0, send, isRepeatable, isChange = false, isBatch = false }: ControlledRequest<Options, Result>,
+  options: Options,
+  request: ControlledRequest<Options, Result>,
 ): Promise<Result> {
-  const control = findFlow(transport)?.control;
-  if (control === undefined) return send(given);
+  const { resend = 'never' } = request;
+  const { deadlineMs, signal } = options;
+  const lane = deadlineMs !== undefined ? LANE.timed : resend === 'batch' ? LANE.bulk : LANE.requests;
+  const bytes = (request.bytes ?? 0) + (resend === 'batch' ? FLOW_BATCH_BYTES : FLOW_REQUEST_BYTES);
+  if (!isControlled(transport)) return sendUnlessAborted(request, options);
+  // The route of a gateway is a call itself.
+  if (!(transport instanceof FlowControlledTransport))
+    return request.send({ ...options, admission: { lane, bytes, resend } });
   const { clock } = transport;
-  const { deadlineMs, signal } = given;
-  const { timed, bulk, requests } = control.lanes;
-  const lane = deadlineMs !== undefined ? timed : isBatch ? bulk : requests;
-  const cost = bytes + (isBatch ? FLOW_BATCH_BYTES : FLOW_REQUEST_BYTES);
-  const claim = new Claim(lane).begin(lane, cost, clock.monotonicMs(), deadlineMs);
-  claim.isChange = isChange;
-  let wait = control.tryAcquire(claim, claim.sinceMs) ? undefined : control.acquire(claim, signal);
-  for (let options = given; ;) {
-    if (wait !== undefined) {
-      options = { ...options };
-      await wait;
-      options = claim.withRemainingDeadline(options, clock.monotonicMs());
-    }
-    try {
-      const result = await send(options);
-      control.complete(claim);
-      return result;
-    } catch (error) {
-      const failure = error instanceof HoldfastError ? error : undefined;
-      wait =
-        failure !== undefined && isRepeatable?.(failure, control.isCongested) === true
-          ? control.reacquire(claim, failure, signal)
-          : undefined;
-      if (wait !== undefined) continue;
-      control.complete(claim, failure);
-      throw error;
-    }
-  }
-}
-
-/** Sends each page of a statement when the window has room for it. */
-export function controlStatements(transport: Transport, runner: StatementRunner): StatementRunner {
-  // Below the queue, so that a statement which is aborted while it waits is known to have had no effect.
-  const statements: StatementRunner = { page: (request) => loadPage(runner, request) };
-  if (findFlow(transport) === undefined) return statements;
-  return {
-    page: (request) =>
-      request.transaction !== undefined || classifyStatement(request.text) === 'read'
-        ? controlRequest(transport, request, {
-            bytes: countBytes(request),
-            send: (left) => statements.page(left),
-            isRepeatable: isRefusal,
-          })
-        : controlWrite(transport, statements, capture(request)),
+  const given = { ...options };
+  const send = (): void => {
+    const attempt = sendUnlessAborted(request, call.withRemainingDeadline(given, clock.monotonicMs()), call);
+    attempt.then(
+      (result) => call.done(result),
+      (error: unknown) => (error instanceof HoldfastError ? call.failed(error) : call.done(attempt)),
+    );
   };
+  const call = new Call<Result | Promise<Result>>({ send });
+  call.begin(lane, bytes, resend, clock.monotonicMs(), deadlineMs);
+  return new Promise((done, failed) => call.start(transport.getFlow(), { done, failed }, 0, signal));
 }
 
-/** Ends as soon as the signal of the request is aborted, although the cluster may still finish the page. */
-function loadPage(runner: StatementRunner, request: StatementRequest): Promise<StatementPage> {
-  const { signal, text, transaction } = request;
-  const mayWrite = (): boolean =>
-    transaction === undefined && !['read', 'explain'].includes(classifyStatement(text));
-  return unlessAborted(signal, () => runner.page(request), mayWrite);
-}
-
-function unlessAborted<T>(
-  signal: CallOptions['signal'],
-  send: () => Promise<T>,
-  mayWrite: () => boolean = () => false,
-): Promise<T> {
-  if (signal === undefined) return send();
+/** Ends as soon as the signal is aborted, although the cluster may still finish the work. */
+function sendUnlessAborted<Options extends CallOptions, Result>(
+  { send, mayWrite }: ControlledRequest<Options, Result>,
+  options: Options,
+  call?: Call,
+): Promise<Result> {
+  const { signal } = options;
+  if (signal === undefined || mayWrite === undefined) return send(options, call);
   return new Promise((resolve, reject) => {
     const cancel = (outcome: 'unknown' | 'not_applied'): void =>
       reject(new HoldfastError('HF_CANCELLED', { outcome, cause: signal.reason }));
     if (signal.aborted) return cancel('not_applied');
     const onAbort = (): void => cancel(mayWrite() ? 'unknown' : 'not_applied');
     signal.addEventListener('abort', onAbort);
-    void send()
+    void send(options, call)
       .then(resolve, reject)
       .finally(() => signal.removeEventListener('abort', onAbort));
   });
 }
 
-/** All attempts have the same idempotency key. An `UPDATE` or `DELETE` that may have begun is repeated after any transient error (ADR 0173). */
-function controlWrite(
-  transport: Transport,
-  statements: StatementRunner,
-  request: StatementRequest,
-): Promise<StatementPage> {
-  const { cursor, permit, text } = request;
-  // The caller of a gateway has retries of its own.
-  const isChange = permit === undefined && isUpdateOrDelete(text);
-  let { repeatedSince } = request;
-  let repetition: Repetition | undefined;
-  let maybeApplied = false;
-  const onRepeatable = (given: Repetition): void => void (repetition = given);
-  return controlRequest(transport, request, {
-    bytes: countBytes(request),
-    isChange,
-    isBatch: isChange && cursor !== undefined,
-    send: (left) => statements.page({ ...left, ...repetition, repeatedSince, onRepeatable }),
-    isRepeatable: (error, isCongested) => {
-      maybeApplied ||= error.outcome !== 'not_applied';
-      if (!isChange) return isRefusal(error);
-      if (!maybeApplied && cursor === undefined) return isRefusal(error) || (isCongested && isLate(error));
-      // A cursor names its keyspace by id, so only the first batch could reach a successor.
-      if (cursor === undefined) repeatedSince ??= passedByAllRanges(repetition?.repeatedSince ?? 0);
-      return error.retryable && error.outcome !== 'applied' && (!maybeApplied || repetition !== undefined);
-    },
-  }).catch((error: unknown) => {
-    if (!(error instanceof HoldfastError)) throw error;
-    throw finalError({ isWrite: true, idempotent: false, maybeApplied }, error, false);
-  });
-}
-
-function isLate({ code }: HoldfastError): boolean {
-  return code === 'HF_TIMEOUT' || code === 'HF_DEADLINE_EXCEEDED';
-}
-
-/** Sends each list of statements when the window has room for it. All attempts have the same idempotency key. */
-export function controlLists(
-  transport: Transport,
-  lists: ListRunner,
-  random: Random,
-): Omit<ListRunner, 'isRemote'> {
-  const control = <Request extends CallOptions & { readonly statements: readonly ListedStatement[] }, Result>(
-    request: Request,
-    send: (left: Request) => Promise<Result>,
-  ): Promise<Result> => {
-    const bytes = request.statements.reduce((sum, statement) => sum + countBytes(statement), 0);
-    return controlRequest(transport, request, { bytes, send, isRepeatable: isRefusal });
-  };
+/** Sends each page of a statement when the window has room for it. */
+export function controlStatements(transport: Transport, runner: StatementRunner): StatementRunner {
+  const send = (request: StatementRequest): Promise<StatementPage> => runner.page(request);
   return {
-    pages: (request) => control(request, (left) => unlessAborted(left.signal, () => lists.pages(left))),
-    transact(request) {
-      const needsKey = lists.isRemote && request.idempotencyKey === undefined && isWritingList(request);
-      const idempotencyScope = chooseScope(request.deadlineMs ?? transport.deadlineMs);
-      const named = needsKey ? { ...request, ...generateStatementKey(random), idempotencyScope } : request;
-      return control(named, (left) => lists.transact(left));
+    page(request) {
+      const { text, cursor, permit, transaction } = request;
+      const mayWrite = (): boolean =>
+        transaction === undefined && !['read', 'explain'].includes(classifyStatement(text));
+      if (!isControlled(transport)) return sendUnlessAborted({ send, mayWrite }, request);
+      const bytes = countBytes(request);
+      if (transaction !== undefined || classifyStatement(text) === 'read')
+        return controlRequest(transport, request, { bytes, send, mayWrite, resend: 'refusal' });
+      // The caller of a gateway has retries of its own.
+      const isChange = permit === undefined && isUpdateOrDelete(text);
+      const resend = isChange ? (cursor === undefined ? 'change' : 'batch') : 'refusal';
+      return controlRequest(transport, capture(request), { bytes, send: keepKey(runner), mayWrite, resend });
     },
+  };
+}
+
+/** Gives all attempts of a write the idempotency key that the runner has chosen for the first one. */
+function keepKey(
+  runner: StatementRunner,
+): (request: StatementRequest, call?: Call) => Promise<StatementPage> {
+  let repetition: Repetition | undefined;
+  return (request, call) => {
+    if (call === undefined) return runner.page(request);
+    let { repeatedSince } = request;
+    // A cursor names its keyspace by id, so only the first batch could reach a successor.
+    if (call.maybeApplied && request.cursor === undefined)
+      repeatedSince ??= passedByAllRanges(repetition?.repeatedSince ?? 0);
+    const onRepeatable = (given: Repetition): void => {
+      repetition = given;
+      call.idempotent = true;
+    };
+    return runner.page({ ...request, ...repetition, repeatedSince, onRepeatable });
+  };
+}
+
+/** Sends each list of statements when the window has room for it. */
+export function controlLists(transport: Transport, lists: ListRunner): ListRunner {
+  const describe = ({ statements }: { readonly statements: readonly ListedStatement[] }) =>
+    ({ bytes: statements.reduce((sum, each) => sum + countBytes(each), 0), resend: 'refusal' }) as const;
+  return {
+    pages: (list) =>
+      controlRequest(transport, list, {
+        ...describe(list),
+        send: (left) => lists.pages(left),
+        mayWrite: () => false,
+      }),
+    transact: (list) =>
+      controlRequest(transport, list, { ...describe(list), send: (left) => lists.transact(left) }),
   };
 }
 
@@ -188,33 +147,37 @@ function countBytes({ text, parameters }: ListedStatement): number {
  */
 export async function controlTransaction<Result>(
   transport: Transport,
-  given: CallOptions,
-  run: (options: CallOptions) => Promise<Result>,
+  { deadlineMs, signal }: CallOptions,
+  run: (options: CallOptions, getEndMs: () => number) => Promise<Result>,
 ): Promise<Result> {
-  const control = findFlow(transport)?.control;
-  if (control === undefined) return run(given);
+  const flow = findFlow(transport);
   const { clock } = transport;
-  const lane = control.lanes.transactions;
-  const claim = new Claim(lane).begin(lane, FLOW_REQUEST_BYTES, clock.monotonicMs(), given.deadlineMs);
-  let options = given;
-  if (!control.tryAcquire(claim, claim.sinceMs)) {
-    options = { ...given };
-    await control.acquire(claim, options.signal);
-    options = claim.withRemainingDeadline(options, clock.monotonicMs());
-  }
+  const claim = new Claim().begin(
+    LANE.transactions,
+    FLOW_REQUEST_BYTES,
+    'never',
+    clock.monotonicMs(),
+    deadlineMs,
+  );
+  if (flow?.tryAcquire(claim, claim.sinceMs) === false) await flow.acquire(claim, signal);
+  const beganMs = clock.monotonicMs();
+  // As for other calls, the default deadline begins again after a rate limit.
+  const getEndMs = (): number => {
+    if (deadlineMs !== undefined) return claim.deadlineAtMs;
+    const limitedUntilMs = Math.min(flow?.limitedUntilMs ?? 0, beganMs + FLOW_RESEND_MS_MAX.call);
+    return Math.max(beganMs, limitedUntilMs) + TRANSACTION_DEADLINES * transport.deadlineMs;
+  };
   let hasRoom = true;
   const release = (): void => {
-    if (hasRoom) control.release(claim);
+    if (hasRoom) flow?.release(claim);
     hasRoom = false;
   };
-  const cancelTimer = clock.schedule(
-    FLOW_DEADLINE_SHARE * Math.min(transport.deadlineMs, DEADLINE_MS_MAX),
-    release,
-  );
+  const roomMs = FLOW_DEADLINE_SHARE * Math.min(transport.deadlineMs, DEADLINE_MS_MAX);
+  const cancelTimer = flow && clock.schedule(roomMs, release);
   try {
-    return await run(options);
+    return await run(claim.withRemainingDeadline({ deadlineMs, signal }, beganMs), getEndMs);
   } finally {
-    cancelTimer();
+    cancelTimer?.();
     release();
   }
 }

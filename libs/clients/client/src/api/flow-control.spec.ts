@@ -1,12 +1,11 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { decodeUtf8, EMPTY_BYTES, Prng } from '@holdfast/io';
 import type { StatementRequest } from '@holdfast/query';
-import type { Operation, OpResult, OpSink, Ticket, Transport } from '@holdfast/transport';
+import type { Operation, OpResult, OpSink, Ticket } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../testing/virtual-clock.ts';
 import { FLOW_OPERATION_BYTES, FLOW_WINDOW_BYTES } from '../base/limits.ts';
-import { IdempotentWrites } from '../base/retry/idempotent-writes.ts';
 import type { BatchError } from './batch-error.ts';
 import { Client, type ClientParts } from './client.ts';
 import type { Keyspace } from './keyspace.ts';
@@ -174,15 +173,6 @@ describe('a window that is full of unanswered writes', () => {
 });
 
 describe('a refused call', () => {
-  it('is sent again with the same idempotency key', async () => {
-    open({ transport: new IdempotentWrites(transport as unknown as Transport, new Prng(1)) });
-    transport.fate = () => (transport.sent.length < 3 ? OVERLOADED : 1);
-    await finish(keys.set('a', 1));
-    const [first] = transport.sent;
-    expect(first.idempotencyKey).toBeDefined();
-    expect(transport.sent).toEqual([first, first, first]);
-  });
-
   it('is not sent again if it may have been applied', async () => {
     transport.fate = () => new HoldfastError('HF_OVERLOADED', { outcome: 'unknown' });
     expect([await finish(burst(1)), transport.keys]).toEqual([['HF_OVERLOADED unknown'], ['k0']]);

@@ -1,5 +1,6 @@
 import type { Cluster, Indexes, Keyspaces, Schemas } from '@holdfast/control';
-import { IdempotentWrites } from '../base/retry/idempotent-writes.ts';
+import { FlowControl } from '../base/flow/flow-control.ts';
+import { IdempotencyKeys } from '../base/retry/idempotent-writes.ts';
 import { AdminRoutes } from '../http/admin-routes.ts';
 import { CoordinationRoutes } from '../http/coordination-routes.ts';
 import type { RestOptions } from '../http/rest-calls.ts';
@@ -38,12 +39,12 @@ export class GatewayClient extends Client {
   /** Use `connect` or `open`. @internal */
   constructor(options: RestOptions) {
     const { clock, random, isolatesCalls } = options;
-    const rest = new RestTransport(options);
+    // Proxies may repeat any write when its connection ends, so each one needs a key.
+    const rest = new RestTransport(options, new FlowControl(options, random), new IdempotencyKeys(random));
     const adminRoutes = new AdminRoutes(rest.routes, random);
     const coordinationRoutes = new CoordinationRoutes(rest.routes, random);
     super({
-      // Proxies may repeat any write when its connection ends.
-      transport: new IdempotentWrites(rest, random),
+      transport: rest,
       random,
       isolatesCalls,
       cluster: checked<Cluster>(new RestCluster(clock, adminRoutes), CLUSTER),
@@ -51,7 +52,7 @@ export class GatewayClient extends Client {
       indexes: checked<Indexes>(new RestIndexes(adminRoutes), INDEXES),
       schemas: checked<Schemas>(new RestSchemas(adminRoutes), SCHEMAS),
       statements: new RestStatements(rest, random),
-      lists: new RestLists(rest.routes),
+      lists: new RestLists(rest.routes, random),
       coordination: new RestCoordination(coordinationRoutes),
     });
     this.access = checked(new Access(adminRoutes), ACCESS);

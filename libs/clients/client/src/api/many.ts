@@ -1,11 +1,17 @@
 import { assert } from '@holdfast/io';
-import type { CallOptions, MapResult, Operation, OpResult, OpSink, Transport } from '@holdfast/transport';
+import type {
+  CallOptions,
+  MapResult,
+  Operation,
+  OpResult,
+  OpSink,
+  Submitter,
+  Transport,
+} from '@holdfast/transport';
 import type { HoldfastError } from '@holdfast/wire';
-import { cancelledError } from '../base/error-classification.ts';
-import { costOf, findFlow } from '../base/flow/flow-controlled-transport.ts';
-import { Claim } from '../base/flow/lane.ts';
+import { costOf, findFlow, isControlled } from '../base/flow/admission.ts';
 import { FLOW_WINDOW_BYTES } from '../base/limits.ts';
-import { type BulkInput, BulkReader, lateGroupError } from './bulk-reader.ts';
+import { type BulkInput, BulkReader } from './bulk-reader.ts';
 import { PerKeySequencer } from './per-key-sequencer.ts';
 
 /** For each operation, in order: its result or its error. */
@@ -33,17 +39,17 @@ export async function executeMany<Entry, T extends object | undefined>(
 ): Promise<ManyResults<T>> {
   const { clock } = transport;
   const flow = findFlow(transport);
-  const control = flow?.control;
-  const together = (flow ?? transport).together?.() ?? transport;
-  const sink = new ManySink(
-    isOrdered ? new PerKeySequencer(together, control !== undefined) : together,
-    map,
-    signal,
-  );
+  const together: Submitter = isControlled(transport)
+    ? {
+        clock,
+        deadlineMs: transport.deadlineMs,
+        submit: transport.together(flow),
+        cancel: (...given) => transport.cancel(...given),
+      }
+    : transport;
+  const sink = new ManySink(isOrdered ? new PerKeySequencer(together) : together, map, signal);
   const reader = new BulkReader(input, toOperation, costOf, { transport, deadlineMs, signal });
-  const lane = control?.lanes.bulk;
-  const claim = lane && new Claim(lane).begin(lane, 0, clock.monotonicMs(), deadlineMs);
-  const endsAtMs = clock.monotonicMs() + (deadlineMs ?? Number.POSITIVE_INFINITY);
+  const { claim } = reader;
   let hasGroup = false;
   try {
     while (!reader.isDone) {
@@ -51,30 +57,23 @@ export async function executeMany<Entry, T extends object | undefined>(
       while (sink.unfinishedBytes >= FLOW_WINDOW_BYTES.max) await sink.progress();
       if (sink.failure !== undefined) break;
       const readAtMs = clock.monotonicMs();
-      const read = reader.read(chooseGroupBytes(control?.windowBytes));
+      const read = reader.read(chooseGroupBytes(flow?.windowBytes));
       const group = Array.isArray(read) ? read : await read;
-      let isLate = hasGroup || !Array.isArray(read);
       hasGroup = true;
       if (group.length === 0) break;
-      if (control !== undefined && claim !== undefined) {
+      if (flow !== undefined) {
         const nowMs = clock.monotonicMs();
         // A slow input is not a queue that stands still.
         claim.sinceMs += nowMs - readAtMs;
         claim.bytes = group.reduce((sum, operation) => sum + costOf(operation), 0);
-        if (!control.tryAcquire(claim, nowMs)) {
-          await control.acquire(claim, signal);
-          isLate = true;
-        }
+        if (!flow.tryAcquire(claim, nowMs)) await flow.acquire(claim, signal);
       }
       try {
-        if (signal?.aborted === true) throw cancelledError(signal.reason);
-        const leftMs = isLate ? Math.ceil(endsAtMs - clock.monotonicMs()) : Number.POSITIVE_INFINITY;
-        if (leftMs <= 0) throw lateGroupError();
-        for (const operation of group)
-          sink.submit(Number.isFinite(leftMs) ? { ...operation, deadlineMs: leftMs } : operation);
+        const nowMs = reader.checkTime();
+        for (const operation of group) sink.submit(claim.withRemainingDeadline(operation, nowMs));
       } finally {
         // Each operation has taken its own room.
-        if (claim !== undefined) control?.release(claim);
+        flow?.release(claim);
       }
     }
   } catch (error) {

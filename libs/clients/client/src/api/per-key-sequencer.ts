@@ -9,27 +9,25 @@ interface Before {
   readonly revision: number;
   /** One of them is a write that can still be applied. */
   readonly isOpen: boolean;
-  /** When the last of them was answered, if default deadlines count from then. */
+  /** When the last of them was answered. */
   readonly answeredAtMs?: number | undefined;
 }
 
 /**
  * The operations of one batch. Those on the same key are applied in the order in which they are submitted: each is sent
- * when the previous one has ended, with the remaining time. All others are sent at once.
+ * when the previous one has ended. All others are sent at once. As in the flow control, an operation with the default deadline
+ * waits until none of those before it has been answered for that long.
  *
  * No write follows one whose outcome is unknown: that one could still be applied, and overwrite it. Weaker reads never
  * return an older state than the reads before them.
  */
 export class PerKeySequencer implements Pick<Transport, 'submit' | 'cancel'> {
   readonly #transport: Submitter;
-  readonly #restartsDeadlines: boolean;
   /** The last operation in progress on each key. */
   readonly #last = new Map<string, OrderedOp>();
 
-  /** @param restartsDeadlines whether each answer restarts the default deadline of the later operations on its key */
-  constructor(transport: Submitter, restartsDeadlines = false) {
+  constructor(transport: Submitter) {
     this.#transport = transport;
-    this.#restartsDeadlines = restartsDeadlines;
   }
 
   submit(operation: Operation, sink: OpSink, tag: number): Ticket {
@@ -55,15 +53,17 @@ export class PerKeySequencer implements Pick<Transport, 'submit' | 'cancel'> {
   /** `op` has ended: starts the next one on its key. */
   ended(op: OrderedOp, effect: Before, isAnswered: boolean): void {
     let next = op.next;
-    const restarts = isAnswered && this.#restartsDeadlines && next !== undefined;
-    const before = restarts ? { ...effect, answeredAtMs: this.#transport.clock.monotonicMs() } : effect;
+    const before =
+      isAnswered && next !== undefined
+        ? { ...effect, answeredAtMs: this.#transport.clock.monotonicMs() }
+        : effect;
     while (next !== undefined) {
       if (!next.isOver) {
         const leftMs = this.#leftMs(next, before);
         const refusal = findRefusal(next.operation, leftMs, before);
         if (refusal === undefined) {
           next.before = before;
-          const deadlineMs = restarts && next.operation.deadlineMs === undefined ? undefined : leftMs;
+          const deadlineMs = isAnswered && next.operation.deadlineMs === undefined ? undefined : leftMs;
           next.send(this.#transport, following(next.operation, deadlineMs, before));
           return;
         }

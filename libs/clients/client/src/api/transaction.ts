@@ -1,7 +1,5 @@
 import { type Attempt, toFence, type TransactionStatements } from '@holdfast/transactions';
-import type { CallOptions, Delivery, Fence, Transport } from '@holdfast/transport';
-import { findFlow } from '../base/flow/flow-controlled-transport.ts';
-import { FLOW_RESEND_MS_MAX, TRANSACTION_DEADLINES } from '../base/limits.ts';
+import type { Delivery, Fence } from '@holdfast/transport';
 import { TRANSACTION } from './arguments/generated/signatures.ts';
 import { checkMethods } from './arguments/signature.ts';
 import { markSettled } from './coordination/message.ts';
@@ -88,15 +86,4 @@ export class Transaction {
     const given = toStatement(statement, parameters);
     return queryOver<T>((first) => this.#statements.createRunner(first), given, options, this.#attempt.abort);
   }
-}
-
-/** Returns when a transaction ends, on the monotonic clock. As for other calls, the default deadline begins again after a rate limit. */
-export function startDeadline(transport: Transport, { deadlineMs }: CallOptions): () => number {
-  const beganMs = transport.clock.monotonicMs();
-  if (deadlineMs !== undefined) return () => beganMs + deadlineMs;
-  const control = findFlow(transport)?.control;
-  return () => {
-    const limitedUntilMs = Math.min(control?.limitedUntilMs ?? 0, beganMs + FLOW_RESEND_MS_MAX.call);
-    return Math.max(beganMs, limitedUntilMs) + TRANSACTION_DEADLINES * transport.deadlineMs;
-  };
 }

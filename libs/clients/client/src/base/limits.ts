@@ -24,7 +24,7 @@ export const FLOW_DEADLINE_SHARE = 0.2;
 export const FLOW_IDLE_MS = 1000;
 /** Interval between checks of the waiting calls, and between probes while no call is answered. */
 export const FLOW_CHECK_MS = 100;
-/** A check that is later than this shows that the event loop was blocked. That time does not count towards default deadlines. */
+/** A check that is later than this shows that the event loop was blocked. That time does not count for the calls that wait. */
 export const FLOW_BLOCKED_MS = 1000;
 /** Pause of a refused call in addition to `Retry-After`; half of it is jitter. */
 export const FLOW_PAUSE_MS = { base: 100, cap: 1000 } as const;
@@ -147,8 +147,8 @@ export const PIPELINE_CHARS_MAX = 80 * 1024;
 export const PIPELINED_REQUEST_BYTES_MAX = 16 * 1024;
 /** All calls have requests of their own while their responses are larger on average. In bytes. */
 export const PIPELINED_RESPONSE_BYTES_MAX = 8 * 1024;
-/** Most calls that a client sends after the newest one that a gateway has answered. Further ones wait, and have had no effect. */
-export const PIPELINE_WINDOW_CALLS_MAX = 64;
+/** Most calls in one pipeline. A gateway accepts twice as many. */
+export const PIPELINE_CALLS_MAX = 64;
 /** The deadline at a gateway is earlier by this share, at most `msMax`, so that its error arrives in time. */
 export const REST_RETURN = { share: 0.1, msMax: 250 } as const;
 /** Time for the first probe of a gateway's readiness; each further one gets as much more. */

@@ -27,7 +27,7 @@ export interface CoordinationRoute {
   /** It is not retried, but has an idempotency key because proxies repeat requests. */
   readonly recognizesCopies?: true;
   /** A revision from before the call, which is sent with a retry after an unknown outcome: see `Operation.repeatedSince`. */
-  readonly sinceRevision?: number;
+  readonly getSinceRevision?: () => number;
   readonly pool?: 'renewals';
   readonly canPipeline?: true;
 }
@@ -53,14 +53,14 @@ export class CoordinationRoutes {
     route: CoordinationRoute,
     options: WriteOptions,
   ): Promise<{ readonly result: T; readonly retriedAfterMs: number }> {
-    const { waitMs = 0, repetition, sinceRevision } = route;
+    const { waitMs = 0, repetition, getSinceRevision } = route;
     const headers =
       repetition === 'recorded' || route.recognizesCopies === true ? this.#identify(options) : {};
     return await this.#routes.send(
       {
         isWrite: route.method !== 'GET',
         idempotent: repetition !== undefined,
-        sinceRevision,
+        getSinceRevision,
         // A busy lock is the result of the request, whose wait is over.
         finalCode: 'HF_LOCK_BUSY',
         isExemptFromBudget: waitMs > 0 || route.pool !== undefined,

@@ -16,8 +16,6 @@ export interface HttpRequest {
   readonly pool?: 'polls' | 'renewals' | 'pipelines' | undefined;
   /** It is for a route that `POST /v1/pipeline` serves. */
   readonly canPipeline?: boolean | undefined;
-  /** By how many milliseconds its deadline has been put off since its header was written: see `Transport.restartDeadlines`. */
-  readonly getAddedMs?: (() => number) | undefined;
 }
 
 export interface HttpHead {

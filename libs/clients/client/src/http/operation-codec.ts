@@ -22,15 +22,13 @@ export class OperationCodec implements CallCodec<Operation, OpResult> {
   }
 
   /** A revision that every range has passed; 0 while no write has been answered. */
-  get pastRevision(): number {
-    return this.#windows.pastRevision;
-  }
+  readonly getPastRevision = (): number => this.#windows.pastRevision;
 
   describe({ kind, key, value, idempotencyKey }: Operation): RetryTraits {
     return {
       isWrite: isWrite(kind),
       idempotent: (idempotencyKey?.length ?? 0) > 0 || kind === OpKind.changeSet,
-      sinceRevision: this.#windows.pastRevision,
+      getSinceRevision: this.getPastRevision,
       bytes: 64 + key.length + (value?.length ?? 0),
     };
   }

@@ -1,7 +1,7 @@
 import { decodeUtf8, EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../testing/virtual-clock.ts';
-import { PIPELINE_WINDOW_CALLS_MAX } from '../base/limits.ts';
+import { PIPELINE_CALLS_MAX } from '../base/limits.ts';
 import type { HttpAnswer, HttpExchange, HttpRequest, HttpStreamReader } from './http-exchange.ts';
 import { PipeliningExchange } from './pipelining-exchange.ts';
 
@@ -158,15 +158,17 @@ it('sends calls alone if the gateway says so, and while responses are large', as
   expect(alone).toEqual(['a', 'c', 'd']);
 });
 
-it('keeps a backlog in the client, probes with its newest calls, and does not wait for those that were overtaken', async () => {
-  const { send, pipelines, alone, countSent, clock } = setUp();
-  for (let i = 0; i < 1000; i++) send(`${i}`, { headers: { 'holdfast-deadline-ms': '5000' } });
-  await clock.run(50);
-  expect([countSent(), alone]).toEqual([PIPELINE_WINDOW_CALLS_MAX, ['999', '998']]);
-  pipelines[1].reader.piece(line(9));
-  await clock.run(5);
-  expect(countSent()).toBe(PIPELINE_WINDOW_CALLS_MAX + 40);
-  expect(pipelines[2].requests[0].headers).toEqual({ 'holdfast-deadline-ms': '4950' });
+it('sends a burst without waiting for answers, in pipelines that a gateway accepts', async () => {
+  const { sendAll, pipelines, countSent } = setUp();
+  await sendAll(...Array.from({ length: 1000 }, (_, i) => `${i}`));
+  expect(countSent()).toBe(1000);
+  expect(Math.max(...pipelines.map(({ requests }) => requests.length))).toBe(PIPELINE_CALLS_MAX);
+});
+
+it('divides its callers between two pipelines, so that the client and the cluster work at the same time', async () => {
+  const { sendAll, pipelines } = setUp();
+  await sendAll(...Array.from({ length: 64 }, (_, i) => `${i}`));
+  expect(pipelines.map(({ requests }) => requests.length)).toEqual([32, 32]);
 });
 
 it('collects a few calls behind many for some milliseconds', async () => {

@@ -1,7 +1,7 @@
 import { type Cancel, type Clock, asError } from '@holdfast/io';
 import {
+  PIPELINE_CALLS_MAX,
   PIPELINE_CHARS_MAX,
-  PIPELINE_WINDOW_CALLS_MAX,
   PIPELINED_REQUEST_BYTES_MAX,
   PIPELINED_RESPONSE_BYTES_MAX,
 } from '../base/limits.ts';
@@ -16,7 +16,6 @@ import type {
 } from './http-exchange.ts';
 import { formatPipelined, pipelineRequest } from './pipeline-codec.ts';
 import { type PipelineSink, PipelineStream } from './pipeline-stream.ts';
-import { commonHeaders } from './rest-request.ts';
 
 /**
  * Calls are collected for up to `ms` milliseconds while so many requests are open, so that slow ones cannot take all connections. The
@@ -25,10 +24,8 @@ import { commonHeaders } from './rest-request.ts';
  * gateway handles a large pipeline at a much lower cost for each call.
  */
 const LINGER = { ms: 5, msMax: 25, requests: 32, calls: 8 } as const;
-/** One turn sends half of the window, so that the client and the cluster each work on one half, and do not wait for each other. */
-const TURN_CALLS = PIPELINE_WINDOW_CALLS_MAX / 2;
-/** The interval of probes while the window is full, in milliseconds. */
-const PROBE_MS = 20;
+/** A turn sends half of the unanswered calls, or at least so many, so that the client and the cluster do not wait for each other. */
+const TURN_CALLS_MIN = 32;
 /** How long calls are sent alone after a pipeline was refused as a whole, or has failed before its first line, in milliseconds. */
 const PAUSE_MS = { refused: 60_000, failed: 1000 } as const;
 /** The weight of the last response in moving averages. */
@@ -39,7 +36,6 @@ type Outcome = HttpAnswer | HttpFailure;
 
 interface Call {
   readonly request: HttpRequest;
-  readonly queuedAtMs: number;
   /** Undefined when it has ended. */
   done: ((outcome: Outcome) => void) | undefined;
   /** Its position among the calls that were sent, from 1. */
@@ -55,9 +51,7 @@ interface Call {
  * Sends the concurrent requests for one gateway together, as `POST /v1/pipeline` (ADR 0156). Each one ends as it would alone, so
  * deadlines, retries and failover remain with the callers of this exchange.
  *
- * A window keeps the backlog of a burst in the client, where it is not shed. The window begins at the newest call that was answered, as
- * with the forward acknowledgements of TCP (Mathis and Mahdavi, SIGCOMM 1996), so a slow call leaves it once a later one has passed.
- * While the window stays full, single calls are sent as probes. They pass calls that are stuck, and add little to a real backlog.
+ * It has no window: a pipeline consists of the calls to which the flow control has given room since the previous one (ADR 0172).
  */
 export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   readonly #http: HttpExchange;
@@ -65,6 +59,7 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   /** The unsent calls, oldest first. */
   readonly #queue = new Set<Call>();
   #sentSequence = 0;
+  /** That of the newest call that was answered, so that a slow call stops counting when a later one has passed it. */
   #answeredSequence = 0;
   #openRequests = 0;
   #averageBytes = 0;
@@ -73,7 +68,6 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
   #isPlanned = false;
   #cancelLinger: Cancel | undefined;
-  #cancelProbe: Cancel | undefined;
 
   constructor(http: HttpExchange, clock: Clock) {
     this.#http = http;
@@ -83,13 +77,11 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   send(request: HttpRequest, done: (outcome: Outcome) => void): HttpSending {
     if (request.canPipeline !== true || (request.body?.length ?? 0) > PIPELINED_REQUEST_BYTES_MAX)
       return this.#http.send(request, done);
-    const queuedAtMs = this.#clock.monotonicMs();
     const call: Call = {
       request,
-      queuedAtMs,
       done,
       sequence: 0,
-      sentAtMs: queuedAtMs,
+      sentAtMs: 0,
       alone: undefined,
       pipeline: undefined,
       index: 0,
@@ -107,7 +99,6 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
 
   close(): void {
     this.#cancelLinger?.();
-    this.#cancelProbe?.();
     for (const call of this.#queue) this.#cancel(call);
     this.#http.close();
   }
@@ -145,8 +136,7 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   readonly #flushOrLinger = (): void => {
     this.#isPlanned = false;
     const ahead = this.#sentSequence - this.#answeredSequence;
-    const sendable = Math.min(this.#queue.size, PIPELINE_WINDOW_CALLS_MAX - ahead);
-    const lingers = this.#openRequests >= LINGER.requests || ahead > Math.max(LINGER.calls, sendable);
+    const lingers = this.#openRequests >= LINGER.requests || ahead > Math.max(LINGER.calls, this.#queue.size);
     const { average, least } = this.#roundTripMs;
     const lingerMs = Math.min(LINGER.msMax, Math.max(LINGER.ms, average - least));
     if (lingers && !this.#isPaused) this.#cancelLinger ??= this.#clock.schedule(lingerMs, this.#flush);
@@ -164,13 +154,10 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
     this.#cancelLinger?.();
     this.#cancelLinger = undefined;
     const byCredential = new Map<string | undefined, Call[]>();
-    const lastSequence = this.#sentSequence + TURN_CALLS;
+    const unanswered = this.#sentSequence - this.#answeredSequence + this.#queue.size;
+    const lastSequence = this.#sentSequence + Math.max(TURN_CALLS_MIN, Math.ceil(unanswered / 2));
     for (const call of this.#queue) {
       if (this.#sentSequence === lastSequence) break;
-      if (this.#sentSequence - this.#answeredSequence >= PIPELINE_WINDOW_CALLS_MAX) {
-        this.#cancelProbe ??= this.#clock.schedule(PROBE_MS, this.#probe);
-        break;
-      }
       this.#queue.delete(call);
       call.sequence = ++this.#sentSequence;
       const { authorization } = call.request.headers;
@@ -180,17 +167,6 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
     }
     for (const calls of byCredential.values()) this.#dispatch(calls);
     if (this.#sentSequence === lastSequence) this.#plan();
-  };
-
-  /** Sends the newest call, which is the least likely to be like those that fill the window. */
-  readonly #probe = (): void => {
-    this.#cancelProbe = undefined;
-    const call = [...this.#queue].at(-1);
-    if (call === undefined) return;
-    this.#queue.delete(call);
-    call.sequence = ++this.#sentSequence;
-    this.#dispatch([call]);
-    this.#flush();
   };
 
   /** @param calls with the same credential */
@@ -205,10 +181,9 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   /** Sends as many of the first calls as fit, and removes them from the list. */
   #sendPipeline(calls: Call[]): void {
     const { authorization } = calls[0].request.headers;
-    const nowMs = this.#clock.monotonicMs();
     const texts: string[] = [];
-    for (let chars = 0; texts.length < calls.length;) {
-      const text = formatPipelined(withRemainingDeadline(calls[texts.length], nowMs));
+    for (let chars = 0; texts.length < Math.min(calls.length, PIPELINE_CALLS_MAX);) {
+      const text = formatPipelined(calls[texts.length].request);
       chars += text.length;
       if (chars > PIPELINE_CHARS_MAX && texts.length > 0) break;
       texts.push(text);
@@ -227,7 +202,7 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   #sendAlone(call: Call): void {
     call.pipeline = undefined;
     try {
-      call.alone = this.#http.send(withRemainingDeadline(call, this.#clock.monotonicMs()), (outcome) => {
+      call.alone = this.#http.send(call.request, (outcome) => {
         this.#openRequests--;
         this.#finish(call, outcome);
       });
@@ -270,11 +245,7 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   }
 
   #advance(sequence: number): void {
-    if (sequence > this.#answeredSequence) {
-      this.#answeredSequence = sequence;
-      this.#cancelProbe?.();
-      this.#cancelProbe = undefined;
-    }
+    this.#answeredSequence = Math.max(this.#answeredSequence, sequence);
     this.#plan();
   }
 }
@@ -288,12 +259,4 @@ function isRefusal(answer: HttpAnswer): boolean {
   if (status === 429) return isOfGateway;
   // Proxies send 408, and codes of their own such as 499, when they give up a request that they have passed on.
   return status >= 300 && status <= 431 && status !== 408;
-}
-
-/** The gateway must give up before the caller does, also after a wait in the client. */
-function withRemainingDeadline({ request, queuedAtMs }: Call, nowMs: number): HttpRequest {
-  const waitedMs = nowMs - queuedAtMs - (request.getAddedMs?.() ?? 0);
-  const deadlineMs = waitedMs > 2 * LINGER.ms ? request.headers['holdfast-deadline-ms'] : undefined;
-  if (deadlineMs === undefined) return request;
-  return { ...request, headers: { ...request.headers, ...commonHeaders(Number(deadlineMs) - waitedMs) } };
 }

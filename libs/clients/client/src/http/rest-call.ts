@@ -1,6 +1,6 @@
 import type { Cancel } from '@holdfast/io';
-import type { Ticket } from '@holdfast/transport';
 import type { ErrorCode, HoldfastError } from '@holdfast/wire';
+import { Call, type CallSender } from '../base/flow/call.ts';
 import type { WindowedWrite } from '../base/retry/write-windows.ts';
 import type { HttpAnswer, HttpRequest } from './http-exchange.ts';
 
@@ -23,8 +23,8 @@ export interface RetryTraits {
   readonly isWrite: boolean;
   /** It is applied once, however often it is sent. */
   readonly idempotent: boolean;
-  /** Sent as `Holdfast-Repeated-Since` after an unknown outcome. Default: the route does not take that field. */
-  readonly sinceRevision?: number | undefined;
+  /** Called when it is first sent, for `Holdfast-Repeated-Since` after an unknown outcome. Default: the route does not take that field. */
+  readonly getSinceRevision?: (() => number) | undefined;
   /** An error that is the result of this request, although it is retryable for others. */
   readonly finalCode?: ErrorCode | undefined;
   /** It keeps a lease or a wait alive, so the failures of other calls must not use up its retries. */
@@ -33,30 +33,19 @@ export interface RetryTraits {
   readonly bytes?: number | undefined;
 }
 
-/** Receives the end of a call, exactly once. */
-export interface CallSink<Result> {
-  done(result: Result, tag: number): void;
-  failed(error: HoldfastError, tag: number): void;
-}
-
-/** One call through a gateway, across its attempts. */
-export class RestCall<Request = unknown, Result = unknown> implements Ticket, WindowedWrite {
-  readonly serial = 0;
+/** One call through a gateway, with the state of its attempts. */
+export class RestCall<Request = unknown, Result = unknown> extends Call<Result> implements WindowedWrite {
   readonly codec: CallCodec<Request, Result>;
   readonly request: Request;
   readonly traits: RetryTraits;
-  readonly sink: CallSink<Result>;
-  readonly tag: number;
   /** That of its caller. A retry can run in the asynchronous context of another call. */
   traceparent: string | undefined = undefined;
-  deadlineAtMs = 0;
-  /** The latest time to which its deadline can be put off. An explicit one cannot. */
-  latestDeadlineAtMs = Number.NEGATIVE_INFINITY;
+  /** The length of its deadline, in milliseconds. */
+  durationMs = 0;
+  sinceRevision: number | undefined = undefined;
   attempts = 0;
   /** Those of the attempts that no gateway has answered while the outcome was unknown. They have no limit. */
   attemptsWithoutGateway = 0;
-  /** An attempt ended without a known outcome. */
-  maybeApplied = false;
   beforeRevision = 0;
   afterRevision = 0;
   attemptAtMs = 0;
@@ -72,17 +61,12 @@ export class RestCall<Request = unknown, Result = unknown> implements Ticket, Wi
   cancelRetry: Cancel | undefined = undefined;
   cancelDeadline: Cancel | undefined = undefined;
 
-  constructor(
-    codec: CallCodec<Request, Result>,
-    request: Request,
-    traits: RetryTraits,
-    sink: CallSink<Result>,
-    tag = 0,
-  ) {
+  constructor(sender: CallSender, codec: CallCodec<Request, Result>, request: Request, traits: RetryTraits) {
+    super(sender);
+    this.isWrite = traits.isWrite;
+    this.idempotent = traits.idempotent;
     this.codec = codec;
     this.request = request;
     this.traits = traits;
-    this.sink = sink;
-    this.tag = tag;
   }
 }

@@ -1,8 +1,10 @@
 import { type Cancel, type Clock, fullJitterMs, type Random, TransientSet } from '@holdfast/io';
 import { DEADLINE_MS_MAX, HoldfastError } from '@holdfast/wire';
-import { finalError } from '../base/error-classification.ts';
-import { ATTEMPTS_MAX, BRIEF_CALL_MS_MAX, RETRY_BUDGET, RETRY_MS } from '../base/limits.ts';
+import type { CallSender } from '../base/flow/call.ts';
+import { FlowControl } from '../base/flow/flow-control.ts';
+import { ATTEMPTS_MAX, RETRY_BUDGET, RETRY_MS } from '../base/limits.ts';
 import type { ClientObserver } from '../base/observer.ts';
+import { overload } from '../base/refusal.ts';
 import { RetryBudget } from '../base/retry/retry-budget.ts';
 import { chooseRetry, isSafeToResend } from '../base/retry/retry-policy.ts';
 import { supersedeAttempt } from '../base/retry/write-windows.ts';
@@ -40,19 +42,23 @@ interface Failure {
 }
 
 /**
- * The calls of a client that are in progress over HTTP. This is the only retry loop for them: it ends each call at its deadline,
- * never sends a write again where that could apply it twice, and reports an outcome for all its attempts (docs/reference/retries.md).
+ * The calls of a client over HTTP, and their retry loop. It never sends a write again where that could apply it twice, and gives a call
+ * up at its deadline (docs/reference/retries.md).
  */
-export class RestCalls {
+export class RestCalls implements CallSender {
   readonly #options: RestOptions;
-
+  readonly #flow: FlowControl | undefined;
   readonly #budget = new RetryBudget(RETRY_BUDGET);
+  /** Those that have room. */
   readonly #calls = new TransientSet<RestCall>();
+  /** The calls of the running code that have the default deadline. It begins when they can leave, however long that code runs. */
+  readonly #untimed: RestCall[] = [];
   #pendingBytes = 0;
   #sweepAtMs = 0;
   #isClosed = false;
 
-  constructor(options: RestOptions) {
+  constructor(options: RestOptions, flow: FlowControl | undefined) {
+    this.#flow = flow;
     this.#options = options;
   }
 
@@ -64,11 +70,12 @@ export class RestCalls {
   }
 
   get count(): number {
-    return this.#calls.size;
+    return this.#calls.size + (this.#flow?.waitingCount ?? 0);
   }
 
-  get pendingBytes(): number {
-    return this.#pendingBytes;
+  /** The error for a further call, if too many have room or bypass the window. */
+  get overload(): HoldfastError | undefined {
+    return overload(this.#calls.size, this.#pendingBytes);
   }
 
   /** No call may be added any more. */
@@ -76,42 +83,60 @@ export class RestCalls {
     return this.#isClosed;
   }
 
-  /** Starts the deadline of a call. {@link send} makes its first attempt. @param deadlineMs undefined for the default one */
-  add(call: RestCall, deadlineMs: number | undefined): void {
-    if (this.#options.isolatesCalls === true) this.#forgetAbandoned();
+  /** An isolated call gets one of its own, so that it never waits for another call or depends on its timers. */
+  getFlow(): FlowControl | undefined {
+    const { isolatesCalls, random } = this.#options;
+    return isolatesCalls === true ? new FlowControl(this.#options, random, this.#flow) : this.#flow;
+  }
+
+  /** For a call that has begun, in the context of its caller. @param durationMs the length of its deadline */
+  prepare(call: RestCall, durationMs = this.#options.deadlineMs): void {
     call.traceparent = this.#options.traceparent?.();
-    if (deadlineMs === undefined)
-      call.latestDeadlineAtMs = this.#options.clock.monotonicMs() + BRIEF_CALL_MS_MAX;
-    this.#startDeadline(call, deadlineMs);
-    this.#calls.add(call);
-    this.#pendingBytes += call.traits.bytes ?? 0;
+    call.durationMs = Math.min(Math.max(0, durationMs), DEADLINE_MS_MAX);
   }
 
-  /** See `Transport.restartDeadlines`. */
-  restartDeadlines(): void {
-    if (this.#options.isolatesCalls === true) return;
-    const atMs = this.#options.clock.monotonicMs() + this.#options.deadlineMs;
-    for (const call of this.#calls) if (atMs <= call.latestDeadlineAtMs) this.#startDeadline(call);
+  send(call: RestCall): void {
+    this.#add(call);
+    this.#request([call]);
   }
 
-  /** Sends those that have not ended meanwhile, in as few requests as possible. @param calls with the same codec */
-  send(calls: readonly RestCall[]): void {
-    const open = calls.filter((call) => this.#calls.has(call));
-    if (open.length === 1) this.#request(open);
-    else if (open.length > 1) for (const group of open[0].codec.group(open)) this.#request(group);
+  /** The calls that it gets in one turn share as few requests as possible. They must have the same codec. */
+  together(): CallSender {
+    const gathered: RestCall[] = [];
+    const send = (): void => this.#sendAll(gathered.splice(0));
+    return {
+      send: (call: RestCall) => {
+        this.#add(call);
+        if (gathered.push(call) === 1) void Promise.resolve().then(send);
+      },
+      abort: (call: RestCall, cause) => this.abort(call, cause),
+    };
   }
 
-  cancel(call: RestCall, cause: unknown): void {
+  abort(call: RestCall, cause: unknown): void {
     if (!this.#calls.has(call)) return;
     call.withdraw?.();
     const wasSent = call.leaveRequest !== undefined || call.maybeApplied;
-    const outcome = call.traits.isWrite && wasSent ? 'unknown' : 'not_applied';
+    const outcome = call.isWrite && wasSent ? 'unknown' : 'not_applied';
     this.#fail(call, new HoldfastError('HF_CANCELLED', { outcome, cause }));
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const call of this.#calls) this.cancel(call, undefined);
+    // In the other order, each cancelled call would make room for a waiting one.
+    this.#flow?.close();
+    for (const call of this.#calls) this.abort(call, undefined);
+  }
+
+  #add(call: RestCall): void {
+    const isIsolated = this.#options.isolatesCalls === true;
+    if (isIsolated) this.#forgetAbandoned();
+    this.#calls.add(call);
+    this.#pendingBytes += call.traits.bytes ?? 0;
+    call.attempts = call.attemptsWithoutGateway = call.expirations = 0;
+    call.sinceRevision ??= call.traits.getSinceRevision?.();
+    if (call.hasExplicitDeadline || isIsolated) this.#startTimer(call);
+    else if (this.#untimed.push(call) === 1) void Promise.resolve().then(this.#startTimers);
   }
 
   /** Abandoned calls would otherwise count towards the limits of the client for ever. */
@@ -122,32 +147,46 @@ export class RestCalls {
     for (const call of this.#calls) if (call.deadlineAtMs + ABANDONED_MS < nowMs) this.#forget(call);
   }
 
-  #startDeadline(call: RestCall, deadlineMs = this.#options.deadlineMs): void {
+  readonly #startTimers = (): void => {
+    for (const call of this.#untimed) if (this.#calls.has(call)) this.#startTimer(call);
+    this.#untimed.length = 0;
+  };
+
+  #startTimer(call: RestCall): void {
     const { clock } = this.#options;
-    const limitedMs = Math.min(Math.max(0, deadlineMs), DEADLINE_MS_MAX);
-    call.cancelDeadline?.();
-    call.deadlineAtMs = clock.monotonicMs() + limitedMs;
-    call.cancelDeadline = clock.schedule(limitedMs, () => this.#expire(call));
+    const nowMs = clock.monotonicMs();
+    const leftMs = getLeftMs(call, nowMs);
+    call.deadlineAtMs = nowMs + leftMs;
+    call.cancelDeadline = clock.schedule(leftMs, () => this.#expire(call));
+  }
+
+  /** Sends those that have not ended meanwhile, in as few requests as possible. @param calls with the same codec */
+  #sendAll(calls: readonly RestCall[]): void {
+    const open = calls.filter((call) => this.#calls.has(call));
+    if (open.length === 1) this.#request(open);
+    else if (open.length > 1) for (const group of open[0].codec.group(open)) this.#request(group);
   }
 
   #request(calls: readonly RestCall[]): void {
     const { http, clock } = this.#options;
-    const deadlineAtMs = findDeadline(calls);
+    const nowMs = clock.monotonicMs();
+    let leftMs = Number.POSITIVE_INFINITY;
     let sinceRevision = Number.POSITIVE_INFINITY;
     for (const call of calls) {
-      if (call.maybeApplied)
-        sinceRevision = Math.min(sinceRevision, call.traits.sinceRevision ?? sinceRevision);
+      leftMs = Math.min(leftMs, getLeftMs(call, nowMs));
+      if (call.maybeApplied) sinceRevision = Math.min(sinceRevision, call.sinceRevision ?? sinceRevision);
     }
-    const request = calls[0].codec.encode(calls, deadlineAtMs - clock.monotonicMs());
+    const request = calls[0].codec.encode(calls, leftMs);
     const headers = { ...request.headers };
     const { authorization } = this;
     if (authorization !== '') headers['authorization'] = authorization;
     if (calls[0].traceparent !== undefined) headers['traceparent'] = calls[0].traceparent;
     if (Number.isFinite(sinceRevision)) headers['holdfast-repeated-since'] = String(sinceRevision);
-    const getAddedMs = (): number => findDeadline(calls) - deadlineAtMs;
-    const cancel = http.send({ ...request, headers, getAddedMs }, (outcome) =>
-      this.#answered(calls, outcome),
-    );
+    const { refusals } = calls[0];
+    const cancel = http.send({ ...request, headers }, (outcome) => {
+      // A change can return to its lane at its deadline, before the end of its request is reported.
+      if (calls[0].refusals === refusals) this.#answered(calls, outcome);
+    });
     const leave = cancelWithLast(calls.length, cancel);
     const withdraw = (): void => {
       if (cancel.isUnsent?.() !== true) return;
@@ -175,7 +214,7 @@ export class RestCalls {
       call.hasResponse ||= outcome.kind === 'answer';
       const hadNoEffect =
         result === 'alone' || (result instanceof HoldfastError && result.outcome === 'not_applied');
-      if (!call.traits.isWrite || hadNoEffect) continue;
+      if (!call.isWrite || hadNoEffect) continue;
       call.maybeApplied = true;
       supersedeAttempt(call);
     }
@@ -194,10 +233,10 @@ export class RestCalls {
       } else {
         this.#budget.succeeded();
         this.#finish(call);
-        call.sink.done(result, call.tag);
+        call.done(result);
       }
     }
-    this.send(expired);
+    this.#sendAll(expired);
     if (failures.length > 0) this.#retry(failures);
   }
 
@@ -239,14 +278,11 @@ export class RestCalls {
       retried.push(call);
     }
     if (retried.length > 0) {
-      const cancel = clock.schedule(delayMs, () => this.send(retried));
+      const cancel = clock.schedule(delayMs, () => this.#sendAll(retried));
       const leave = cancelWithLast(retried.length, cancel);
       for (const call of retried) call.cancelRetry = leave;
     }
-    for (const { call, error } of ended) {
-      if (this.#calls.has(call))
-        this.#fail(call, finalError({ ...call.traits, maybeApplied: call.maybeApplied }, error, false));
-    }
+    for (const { call, error } of ended) if (this.#calls.has(call)) this.#fail(call, error);
   }
 
   #expire(call: RestCall): void {
@@ -261,7 +297,7 @@ export class RestCalls {
       );
       return;
     }
-    const outcome = call.traits.isWrite ? 'unknown' : 'not_applied';
+    const outcome = call.isWrite ? 'unknown' : 'not_applied';
     const options = { outcome, detail: `no response from the gateway in time${before}` } as const;
     // A later attempt can be too short for a response.
     const isSilent = call.attempts === 0 || !call.hasResponse;
@@ -274,15 +310,17 @@ export class RestCalls {
   }
 
   #fail(call: RestCall, error: HoldfastError): void {
-    const { sink, tag, leaveRequest } = call;
+    const { leaveRequest } = call;
+    call.leaveRequest = call.withdraw = undefined;
     this.#finish(call);
     leaveRequest?.();
-    sink.failed(error, tag);
+    call.failed(error);
   }
 
   #finish(call: RestCall): void {
     call.cancelDeadline?.();
     call.cancelRetry?.();
+    call.cancelRetry = undefined;
     this.#forget(call);
   }
 
@@ -292,9 +330,8 @@ export class RestCalls {
   }
 }
 
-/** The earliest one. */
-function findDeadline(calls: readonly RestCall[]): number {
-  return calls.reduce((atMs, call) => Math.min(atMs, call.deadlineAtMs), Number.POSITIVE_INFINITY);
+function getLeftMs({ deadlineAtMs, durationMs }: RestCall, nowMs: number): number {
+  return Math.max(0, Math.min(deadlineAtMs - nowMs, durationMs));
 }
 
 /** Whether the write only needs a new window. Like a redirect, that takes no delay and nothing from the retry budget. */

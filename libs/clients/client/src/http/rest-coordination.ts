@@ -136,7 +136,7 @@ export class RestCoordination implements Coordination {
         members,
         repetition: 'recorded',
         canPipeline: true,
-        sinceRevision: passedByAllRanges(this.#revision),
+        getSinceRevision: () => passedByAllRanges(this.#revision),
       },
       options,
     );

@@ -1,4 +1,4 @@
-import { decodeUtf8, type Revision, utf8 } from '@holdfast/io';
+import { decodeUtf8, type Random, type Revision, utf8 } from '@holdfast/io';
 import {
   isWritingList,
   type ListFailure,
@@ -12,7 +12,7 @@ import { GatewayError } from './gateway-error.ts';
 import type { HttpAnswer, HttpRequest } from './http-exchange.ts';
 import { checkBody, coordinatedMembers } from './rest-coordinated.ts';
 import { jsonIn } from './rest-problem.ts';
-import { idempotencyHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
+import { generateKeyHeaders, idempotencyHeaders, PAGE_BYTES_MAX } from './rest-request.ts';
 import { withParameters } from './rest-parameters.ts';
 import { type EndJson, toEffects, toStateJson } from './rest-statements.ts';
 import type { Routes } from './routes.ts';
@@ -33,10 +33,11 @@ interface ListAnswer {
 
 /** Executes lists of statements through a gateway. A response has one row per line, so that rows stay unchanged. */
 export class RestLists implements ListRunner {
-  readonly isRemote = true;
   readonly #routes: Routes;
+  readonly #random: Random;
 
-  constructor(routes: Routes) {
+  constructor(routes: Routes, random: Random) {
+    this.#random = random;
     this.#routes = routes;
   }
 
@@ -61,7 +62,7 @@ export class RestLists implements ListRunner {
     const request: HttpRequest = {
       method: 'POST',
       target: PATH,
-      headers: { ...HEADERS, ...(isWrite && idempotencyHeaders(list)) },
+      headers: { ...HEADERS, ...(isWrite && this.#identify(list)) },
       body: encodeBody(statements, enqueue.length === 0 ? '' : coordinatedMembers({ enqueue })),
       answerBytesMax: PAGE_BYTES_MAX,
     };
@@ -73,6 +74,12 @@ export class RestLists implements ListRunner {
       if (!(error instanceof GatewayError) || typeof error.problem?.['statement'] !== 'number') throw error;
       return { failure: error.problem as unknown as ListFailure, revision: 0 as Revision, replayed: false };
     }
+  }
+
+  /** Proxies repeat requests, so a list that writes needs an idempotency key. */
+  #identify(list: ListRequest): Record<string, string> {
+    if (list.idempotencyKey !== undefined) return idempotencyHeaders(list);
+    return generateKeyHeaders(this.#random, list.deadlineMs ?? this.#routes.deadlineMs);
   }
 }
 

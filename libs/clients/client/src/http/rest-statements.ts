@@ -34,16 +34,16 @@ import { jsonIn } from './rest-problem.ts';
  * the request arrives.
  */
 export class RestStatements implements StatementRunner {
-  readonly #transport: Pick<RestTransport, 'routes' | 'pastRevision'>;
+  readonly #transport: Pick<RestTransport, 'routes' | 'getPastRevision'>;
   readonly #random: Random;
 
-  constructor(transport: Pick<RestTransport, 'routes' | 'pastRevision'>, random: Random) {
+  constructor(transport: Pick<RestTransport, 'routes' | 'getPastRevision'>, random: Random) {
     this.#transport = transport;
     this.#random = random;
   }
 
   async page(given: StatementRequest): Promise<StatementPage> {
-    const { text, cursor, atomic, rowsMax = 1000, deadlineMs, signal, transaction } = given;
+    const { text, cursor, atomic, rowsMax = 1000, transaction } = given;
     const refusal = revisionRefusal(given);
     if (refusal !== undefined) throw refusal;
     const kind = classifyStatement(text);
@@ -52,10 +52,9 @@ export class RestStatements implements StatementRunner {
       (kind !== 'read' && kind !== 'explain' && transaction === undefined);
     // If a gateway fails during DROP INDEX, its retry runs again, and could drop a successor.
     const idempotent = isWrite && kind !== 'drop';
-    const { routes, pastRevision: sinceRevision } = this.#transport;
+    const { routes, getPastRevision } = this.#transport;
     const { idempotencyKey, idempotencyScope } =
       isWrite && given.idempotencyKey === undefined ? generateStatementKey(this.#random) : given;
-    given.onRepeatable?.({ idempotencyKey, idempotencyScope, repeatedSince: sinceRevision });
     const headers = {
       ...(isWrite && idempotencyHeaders({ idempotencyKey, idempotencyScope })),
       ...(given.repeatedSince !== undefined && { 'holdfast-repeated-since': String(given.repeatedSince) }),
@@ -85,11 +84,12 @@ export class RestStatements implements StatementRunner {
         isWrite,
         idempotent,
         // A cursor names its keyspace by id.
-        sinceRevision: cursor === undefined ? (given.repeatedSince ?? sinceRevision) : undefined,
+        getSinceRevision:
+          cursor === undefined && given.repeatedSince === undefined ? getPastRevision : undefined,
         encode: () => request,
         decode: (answer) => (answer.header('holdfast-revision') === undefined ? undefined : answer),
       },
-      { deadlineMs, signal },
+      given,
     );
     const answer = await sent.catch(toFailedPage);
     if ('rows' in answer) return answer;

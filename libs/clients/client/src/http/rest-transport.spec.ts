@@ -7,6 +7,7 @@ import { get, put } from '../../testing/ops.ts';
 import { VirtualClock } from '../../testing/virtual-clock.ts';
 import type { BatchError } from '../api/batch-error.ts';
 import { Client, type ClientParts } from '../api/client.ts';
+import { GatewayClient } from '../api/gateway-client.ts';
 import { READY_PROBE_MS, REST_BATCH_BYTES_MAX, STREAMS_MAX } from '../base/limits.ts';
 import { CoordinationRoutes } from './coordination-routes.ts';
 import type {
@@ -92,6 +93,17 @@ beforeEach(() => {
   };
   client = new Client(parts as unknown as ClientParts);
 });
+
+function openGateway(exchange: HttpExchange = http): void {
+  client = new GatewayClient({
+    http: exchange,
+    clock,
+    random: new Prng(1),
+    observer: {},
+    token: '',
+    deadlineMs: 5000,
+  });
+}
 
 const failing = (promise: Promise<unknown>): Promise<HoldfastError> =>
   clock.failure(promise) as Promise<HoldfastError>;
@@ -616,10 +628,71 @@ it('does not repeat DROP INDEX after a lost response, whatever its idempotency k
   expect(http.seen).toHaveLength(1);
 });
 
+describe('a call under the window', () => {
+  const limited = problem('HF_QUOTA_EXCEEDED', 'not_applied', {}, { 'retry-after': '20' });
+  const UPDATE = { text: 'UPDATE t SET n = 1 WHERE TRUE', parameters: [] };
+  const countKeys = (): number =>
+    new Set(http.seen.map(({ headers }) => headers['idempotency-key'] ?? expect.fail())).size;
+  beforeEach(() => openGateway());
+
+  it.each<[string, () => Promise<unknown>]>([
+    ['a put', () => client.keyspace('default').set('a', 1)],
+    ['a bulk call', () => client.keyspace('default').setMany([['a', 1]])],
+    ['a statement', () => client.statements.page(UPDATE)],
+    ['a list', () => client.transact(["INSERT INTO t (_key) VALUES ('a')"])],
+    ['an enqueue', () => client.queue('jobs').enqueue(1)],
+    ['a rate limit', () => client.rateLimit('logins', { limit: 1, periodMs: 1000 })],
+  ])('returns to its lane beyond its deadline, and keeps its idempotency key: %s', async (_, call) => {
+    http.answers = [limited, limited, problem('HF_FORBIDDEN', 'not_applied')];
+    await clock.failure(call(), 50_000);
+    expect([http.seen.length, countKeys(), client.pendingOps]).toEqual([3, 1, 0]);
+  });
+
+  it('does not return after an attempt that may have been applied', async () => {
+    http.answers = [failure(true), limited];
+    expect(await failing(client.keyspace('default').set('a', 1))).toMatchObject({ outcome: 'unknown' });
+    expect(http.seen).toHaveLength(2);
+  });
+
+  it('returns after its deadline if it is a change that may have begun, and stays unknown', async () => {
+    http.answers = [undefined, problem('HF_FORBIDDEN', 'not_applied')];
+    expect(await failing(client.statements.page(UPDATE))).toMatchObject({
+      code: 'HF_FORBIDDEN',
+      outcome: 'unknown',
+    });
+    expect([countKeys(), http.cancelled, http.seen[1].headers['holdfast-repeated-since']]).toEqual([
+      1,
+      1,
+      '0',
+    ]);
+  });
+
+  it.each(['abort', 'close'])('is unknown after %s() only if it was sent', async (how) => {
+    http.answers = [undefined];
+    const controller = new AbortController();
+    const { signal } = controller;
+    const ends = Array.from({ length: 600 }, (_, i) =>
+      (i % 2 === 0
+        ? client.keyspace('default').set(`k${i}`, i, { signal })
+        : client.statements.page({ ...UPDATE, signal })
+      ).catch(({ outcome }: HoldfastError) => outcome),
+    );
+    await clock.run(1);
+    const sent = http.seen.length;
+    if (how === 'abort') controller.abort();
+    else await client.close();
+    const outcomes = await clock.settle(Promise.all(ends), 1);
+    expect(sent).toBeLessThan(600);
+    expect([
+      outcomes.filter((outcome) => outcome === 'unknown').length,
+      http.seen.length,
+      client.pendingOps,
+    ]).toEqual([sent, sent, 0]);
+  });
+});
+
 it('counts the time that a caller needs to start a burst only towards explicit deadlines', async () => {
-  const random = new Prng(1);
-  const transport = new RestTransport({ http, clock, random, observer: {}, token: '', deadlineMs: 5000 });
-  client = new Client({ transport, random } as unknown as ClientParts);
+  openGateway();
   const keys = client.keyspace<string>('default');
   const value = 'x'.repeat(100_000);
   http.answers = [undefined];
@@ -636,10 +709,7 @@ it.each([
   { calls: 1, blockedMs: 8000 },
   { calls: 1000, blockedMs: 8000 },
 ])('gives a gateway the whole deadline after $calls calls and $blockedMs ms of other work', async (given) => {
-  const random = new Prng(1);
-  const options = { clock, random, observer: {}, token: '', deadlineMs: 5000 };
-  const transport = new RestTransport({ ...options, http: new PipeliningExchange(http, clock) });
-  client = new Client({ transport, random } as unknown as ClientParts);
+  openGateway(new PipeliningExchange(http, clock));
   http.answers = [undefined];
   const burst = Array.from({ length: given.calls }, (_, i) => client.keyspace('default').set(`k${i}`, i));
   const ended = Promise.allSettled(burst);

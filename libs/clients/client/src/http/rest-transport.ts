@@ -1,9 +1,7 @@
 import { type Cancel, type Clock, utf8, equalJitterMs } from '@holdfast/io';
 import type {
   ReadyCallback,
-  Submitter,
   Ticket,
-  Transport,
   Operation,
   OpSink,
   WatchHandle,
@@ -12,8 +10,13 @@ import type {
 } from '@holdfast/transport';
 import { HoldfastError, OpKind } from '@holdfast/wire';
 import { closedError, FATAL } from '../base/error-classification.ts';
+import { chooseLane, type ControlledTransport, costOf } from '../base/flow/admission.ts';
+import type { CallSender } from '../base/flow/call.ts';
+import type { FlowControl } from '../base/flow/flow-control.ts';
+import { LANE, type LaneId } from '../base/flow/lane.ts';
+import type { IdempotencyKeys } from '../base/retry/idempotent-writes.ts';
 import { Readiness } from '../base/readiness.ts';
-import { overload, validateOperation } from '../base/refusal.ts';
+import { validateOperation } from '../base/refusal.ts';
 import { MAP_RETRY_MS, READY_PROBE_MS, STREAMS_MAX } from '../base/limits.ts';
 import { GatewayError, NO_RESPONSE } from './gateway-error.ts';
 import type { HttpAnswer, HttpFailure } from './http-exchange.ts';
@@ -35,22 +38,28 @@ const READY_PROBE: Operation = { kind: OpKind.get, keyspace: 'readyz', key: utf8
  * Operations that are submitted {@link together} form batches, which have one response. Other calls share requests only in the
  * `PipeliningExchange` below this transport.
  */
-export class RestTransport implements Transport {
+export class RestTransport implements ControlledTransport {
   readonly topology = undefined;
   /** For the requests that are no operations. They share the retry loop, and end when this transport is closed. */
   readonly routes: Routes;
   readonly migrations: MigrationStreams;
+  /** A revision that every range has passed; 0 while no write has been answered. */
+  readonly getPastRevision: () => number;
   readonly #options: RestOptions;
+  readonly #keys: IdempotencyKeys | undefined;
   readonly #calls: RestCalls;
   readonly #codec: OperationCodec;
   readonly #watches = new Set<RestWatch>();
   readonly #readiness = new Readiness();
   #lastError: HoldfastError | undefined;
 
-  constructor(options: RestOptions) {
+  /** Without `flow`, no call waits for room. Without `keys`, a write has only the idempotency key of its caller. */
+  constructor(options: RestOptions, flow?: FlowControl, keys?: IdempotencyKeys) {
+    this.#keys = keys;
     this.#options = options;
-    this.#calls = new RestCalls(options);
+    this.#calls = new RestCalls(options, flow);
     this.#codec = new OperationCodec(options.clock);
+    this.getPastRevision = this.#codec.getPastRevision;
     this.routes = new Routes(this.#calls, options);
     this.migrations = new MigrationStreams(this.#calls, options);
   }
@@ -67,13 +76,8 @@ export class RestTransport implements Transport {
     return this.#calls.count;
   }
 
-  restartDeadlines(): void {
-    this.#calls.restartDeadlines();
-  }
-
-  /** A revision that every range has passed; 0 while no write has been answered. */
-  get pastRevision(): number {
-    return this.#codec.pastRevision;
+  getFlow(): FlowControl | undefined {
+    return this.#calls.getFlow();
   }
 
   get lastError(): HoldfastError | undefined {
@@ -103,29 +107,14 @@ export class RestTransport implements Transport {
   }
 
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
-    const call = this.#admit(operation, sink, tag);
-    if (call !== undefined) this.#calls.send([call]);
-    return call;
+    const lane = chooseLane(operation);
+    const flow = lane === undefined ? undefined : this.getFlow();
+    return this.#start(this.#calls, flow, lane ?? LANE.requests, operation, sink, tag);
   }
 
-  together(): Submitter {
-    let gathered: RestCall[] = [];
-    const send = (): void => {
-      const calls = gathered;
-      gathered = [];
-      this.#calls.send(calls);
-    };
-    return {
-      clock: this.clock,
-      deadlineMs: this.deadlineMs,
-      submit: (operation, sink, tag) => {
-        const call = this.#admit(operation, sink, tag);
-
-        if (call !== undefined && gathered.push(call) === 1) void Promise.resolve().then(send);
-        return call;
-      },
-      cancel: (ticket, serial, cause) => this.cancel(ticket, serial, cause),
-    };
+  together(flow: FlowControl | undefined): RestTransport['submit'] {
+    const sender = this.#calls.together();
+    return (operation, sink, tag) => this.#start(sender, flow, LANE.bulk, operation, sink, tag);
   }
 
   watch(query: WatchQuery, sink: WatchSink): WatchHandle {
@@ -153,7 +142,7 @@ export class RestTransport implements Transport {
   }
 
   cancel(ticket: Ticket, _serial: number, cause: unknown): void {
-    this.#calls.cancel(ticket as RestCall, cause);
+    (ticket as RestCall).cancel(cause);
   }
 
   close(): void {
@@ -165,19 +154,27 @@ export class RestTransport implements Transport {
   }
 
   /** Undefined when the operation is rejected. */
-  #admit(operation: Operation, sink: OpSink, tag: number): RestCall | undefined {
-    const { clock } = this.#options;
+  #start(
+    sender: CallSender,
+    flow: FlowControl | undefined,
+    lane: LaneId,
+    given: Operation,
+    sink: OpSink,
+    tag: number,
+  ): RestCall | undefined {
+    const { clock, deadlineMs } = this.#options;
+    const operation = this.#keys?.identify(given, deadlineMs) ?? given;
     const refusal = this.#calls.isClosed
       ? closedError()
-      : (validateOperation(operation) ??
-        unsupportedOverRest(operation) ??
-        overload(this.#calls.count, this.#calls.pendingBytes));
+      : (validateOperation(operation) ?? unsupportedOverRest(operation) ?? this.#calls.overload);
     if (refusal !== undefined) {
       clock.defer(() => sink.failed(refusal, tag));
       return undefined;
     }
-    const call = new RestCall(this.#codec, operation, this.#codec.describe(operation), sink, tag);
-    this.#calls.add(call, operation.deadlineMs);
+    const call = new RestCall(sender, this.#codec, operation, this.#codec.describe(operation));
+    call.begin(lane, costOf(operation), 'refusal', clock.monotonicMs(), operation.deadlineMs);
+    this.#calls.prepare(call, operation.deadlineMs);
+    call.start(flow, sink, tag);
     return call;
   }
 

@@ -1,7 +1,8 @@
 import type { Clock } from '@holdfast/io';
-import type { CallOptions } from '@holdfast/transport';
 import { DEADLINE_MS_MAX, HoldfastError } from '@holdfast/wire';
 import { closedError } from '../base/error-classification.ts';
+import type { Admission, AdmittedOptions } from '../base/flow/admission.ts';
+import { LANE } from '../base/flow/lane.ts';
 import type { HttpAnswer, HttpRequest } from './http-exchange.ts';
 import { type CallCodec, RestCall, type RetryTraits } from './rest-call.ts';
 import type { RestCalls, RestOptions } from './rest-calls.ts';
@@ -18,6 +19,8 @@ export interface Route<Result> extends RetryTraits {
   readonly toTimeoutMs?: (deadlineMs: number) => number;
 }
 
+const BYPASS: Admission = { lane: LANE.requests, bytes: 0, resend: 'never' };
+
 /** Sends {@link Route}s through the retry loop of a client. */
 export class Routes {
   /** The default deadline, in milliseconds. */
@@ -32,14 +35,14 @@ export class Routes {
   }
 
   /** @throws HoldfastError */
-  send<Result extends object>(route: Route<Result>, options: CallOptions = {}): Promise<Result> {
-    const { signal } = options;
+  send<Result extends object>(route: Route<Result>, options: AdmittedOptions = {}): Promise<Result> {
+    const { signal, admission = BYPASS } = options;
     const deadlineMs = Math.min(options.deadlineMs ?? this.deadlineMs, DEADLINE_MS_MAX);
     return new Promise((resolve, reject) => {
       if (this.#calls.isClosed) throw closedError();
       if (signal?.aborted === true)
         throw new HoldfastError('HF_CANCELLED', { outcome: 'not_applied', cause: signal.reason });
-      const onAbort = (): void => this.#calls.cancel(call, signal?.reason);
+      const onAbort = (): void => call.cancel(signal?.reason);
       const settle =
         <T>(end: (value: T) => void) =>
         (value: T): void => {
@@ -47,10 +50,13 @@ export class Routes {
           end(value);
         };
       const sink = { done: settle<Result>(resolve), failed: settle<HoldfastError>(reject) };
-      const call = new RestCall(this.#createCodec(route, deadlineMs), undefined, route, sink);
+      const call = new RestCall(this.#calls, this.#createCodec(route, deadlineMs), undefined, route);
+      const durationMs = route.toTimeoutMs?.(deadlineMs) ?? deadlineMs;
+      const explicitMs = Number.isFinite(options.deadlineMs) ? durationMs : undefined;
+      call.begin(admission.lane, admission.bytes, admission.resend, this.#clock.monotonicMs(), explicitMs);
       signal?.addEventListener('abort', onAbort);
-      this.#calls.add(call, route.toTimeoutMs?.(deadlineMs) ?? options.deadlineMs);
-      this.#calls.send([call]);
+      this.#calls.prepare(call, durationMs);
+      call.start(admission === BYPASS ? undefined : this.#calls.getFlow(), sink);
     });
   }
 

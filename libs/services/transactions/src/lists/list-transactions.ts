@@ -38,7 +38,6 @@ export interface ListCaller extends Pick<RecordedCall, 'meter'> {
 
 /** Runs lists of statements on the nodes (ADR 0174). */
 export class ListTransactions implements ListRunner {
-  readonly isRemote = false;
   readonly #transport: Transport;
   readonly #statements: StatementRunner;
   readonly #interactions: InteractiveTransactions;

@@ -61,8 +61,6 @@ export type ListResult = ListEnding & {
 
 /** Executes lists of statements, on the nodes or through a gateway. */
 export interface ListRunner {
-  /** Proxies can repeat its requests, so a list that writes needs an idempotency key. */
-  readonly isRemote: boolean;
   /**
    * Returns the first page of each statement. It can end early, with at least one page: after many rows, and after a page with
    * `needsAllWrites`.

@@ -21,13 +21,12 @@ import type {
   Transport,
 } from '@holdfast/transport';
 import { badRequest, HoldfastError } from '@holdfast/wire';
-import { finalError, isRefusal } from '../../base/error-classification.ts';
-import { findFlow } from '../../base/flow/flow-controlled-transport.ts';
+import { finalError } from '../../base/error-classification.ts';
 import { FLOW_OPERATION_BYTES } from '../../base/limits.ts';
 import { QUEUE } from '../arguments/generated/signatures.ts';
 import { checkMethods } from '../arguments/signature.ts';
 import { BatchError } from '../batch-error.ts';
-import { type BulkInput, BulkReader, lateGroupError } from '../bulk-reader.ts';
+import { type BulkInput, BulkReader } from '../bulk-reader.ts';
 import { controlRequest } from '../controlled-calls.ts';
 import type { Codec } from '../codec.ts';
 import { idempotencyKeyBytes } from '../idempotency-key.ts';
@@ -112,8 +111,6 @@ export class Queue<T> {
     options: Omit<EnqueueOptions, 'deduplicationId' | 'deduplicationMs'> = {},
   ): Promise<readonly Enqueued[]> {
     const { deadlineMs, signal, idempotencyKey, ...settings } = options;
-    const { clock } = this.#session;
-    const beganMs = clock.monotonicMs();
     const reader = new BulkReader(bodies, (body) => toJsonText(this.#codec, body), countBytes, {
       transport: this.#transport,
       deadlineMs,
@@ -128,10 +125,10 @@ export class Queue<T> {
         if (texts.length === 0) break;
         const key =
           idempotencyKey === undefined || batch === 0 ? idempotencyKey : `${idempotencyKey}#${batch}`;
-        const elapsedMs = batch === 0 && Array.isArray(read) ? 0 : Math.floor(clock.monotonicMs() - beganMs);
-        const leftMs = deadlineMs === undefined ? undefined : deadlineMs - elapsedMs;
-        if (elapsedMs > 0 && leftMs !== undefined && leftMs <= 0) throw lateGroupError();
-        const call = { deadlineMs: leftMs, signal, idempotencyKey: idempotencyKeyBytes(key) };
+        const call = reader.claim.withRemainingDeadline(
+          { deadlineMs, signal, idempotencyKey: idempotencyKeyBytes(key) },
+          reader.checkTime(),
+        );
         results.push(...(await this.#enqueue(texts, call, settings)));
         texts = [];
       }
@@ -304,17 +301,11 @@ export class Queue<T> {
     settings: MessageOptions,
   ): Promise<readonly Enqueued[]> {
     const messages = texts.map((body) => ({ ...settings, body }));
-    const hasKey = options.idempotencyKey !== undefined;
-    const key = hasKey ? undefined : findFlow(this.#transport)?.keys?.generateKey(options.deadlineMs);
-    return controlRequest(
-      this.#transport,
-      { ...options, ...key },
-      {
-        bytes: texts.reduce((sum, text) => sum + FLOW_OPERATION_BYTES + text.length, 0),
-        send: (left) => this.#session.coordination.enqueue(this.#named, messages, left),
-        isRepeatable: isRefusal,
-      },
-    );
+    return controlRequest(this.#transport, options, {
+      bytes: texts.reduce((sum, text) => sum + FLOW_OPERATION_BYTES + text.length, 0),
+      send: (left) => this.#session.coordination.enqueue(this.#named, messages, left),
+      resend: 'refusal',
+    });
   }
 }
 

@@ -13,8 +13,9 @@ import {
   FLOW_RESEND_MS_MAX,
   FLOW_WINDOW_BYTES,
 } from '../limits.ts';
+import { OpList } from '../op-list.ts';
 import { CongestionWindow } from './congestion-window.ts';
-import { type Claim, Lane, type Waiter } from './lane.ts';
+import { type Claim, LANE, Lane, type Waiter } from './lane.ts';
 
 /**
  * Decides when the calls of a client are sent (ADR 0172). A call gets room from {@link tryAcquire}, {@link acquire} or {@link take}, and
@@ -23,24 +24,12 @@ import { type Claim, Lane, type Waiter } from './lane.ts';
  * Waits are promises, so that a call continues in the asynchronous context of its caller, where traces are found.
  */
 export class FlowControl {
-  readonly lanes = {
-    /** Single calls with an explicit deadline, whose time is already running. */
-    timed: new Lane(),
-    reads: new Lane(),
-    writes: new Lane(),
-    /** Statements, and requests for queues and rate limits. */
-    requests: new Lane(),
-    /** The starts of interactive transactions. */
-    transactions: new Lane(),
-    bulk: new Lane(),
-  } as const;
-  readonly #allLanes: readonly Lane[] = Object.values(this.lanes);
-  readonly #transport: Pick<Transport, 'restartDeadlines'>;
+  readonly #lanes: readonly Lane[] = Object.values(LANE).map(() => new Lane());
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #deadlineMs: number;
   readonly #window: CongestionWindow;
-  readonly #paused = new Set<Waiter>();
+  readonly #paused = new OpList<Waiter>();
   readonly #closeListeners = new Set<() => void>();
   readonly #parent: FlowControl | undefined;
   #usedBytes = 0;
@@ -54,18 +43,14 @@ export class FlowControl {
   /** Set while calls wait. */
   #cancelCheck: Cancel | undefined;
   #checkAtMs = 0;
-  /** When the running code has made its first call. Undefined once it has returned to the event loop. */
-  #callingSinceMs: number | undefined;
   #isClosed: boolean;
 
   /** @param parent closes this one too, and shares nothing else with it */
   constructor(
-    transport: Pick<Transport, 'clock' | 'deadlineMs' | 'restartDeadlines'>,
+    { clock, deadlineMs }: Pick<Transport, 'clock' | 'deadlineMs'>,
     random: Random,
     parent?: FlowControl,
   ) {
-    const { clock, deadlineMs } = transport;
-    this.#transport = transport;
     this.#clock = clock;
     this.#random = random;
     this.#parent = parent;
@@ -93,7 +78,7 @@ export class FlowControl {
   }
 
   get isClosed(): boolean {
-    return this.#isClosed;
+    return this.#isClosed || this.#parent?.isClosed === true;
   }
 
   /** For a call that waits for something other than room. */
@@ -106,7 +91,8 @@ export class FlowControl {
   /** Takes room if the call need not wait. */
   tryAcquire(claim: Claim, nowMs: number): boolean {
     if (this.#usedBytes === 0 && nowMs - this.#answeredAtMs > FLOW_IDLE_MS) this.#window.reset();
-    if (this.#isClosed || claim.lane.first !== undefined || !this.#hasRoom(claim.lane)) return false;
+    const lane = this.#lanes[claim.lane];
+    if (this.#isClosed || lane.first !== undefined || !this.#hasRoom(lane)) return false;
     this.take(claim, nowMs);
     return true;
   }
@@ -116,19 +102,16 @@ export class FlowControl {
    * @throws HoldfastError `HF_DEADLINE_EXCEEDED` or `HF_CANCELLED`, with the outcome `not_applied`
    */
   acquire(claim: Claim, signal?: AbortSignalLike): Promise<void> {
-    return this.#wait(claim, signal, undefined, undefined);
+    return this.#wait(claim, signal);
   }
 
   /** Takes room even if there is none, for an operation whose group has already waited. */
   take(claim: Claim, nowMs: number): void {
     this.#usedBytes += claim.bytes;
-    claim.lane.usedBytes += claim.bytes;
+    this.#lanes[claim.lane].usedBytes += claim.bytes;
     claim.sentAtMs = nowMs;
     if (claim.refusals === 0) claim.firstSentAtMs = nowMs;
     claim.isLimited = 2 * this.#usedBytes >= this.#window.bytes;
-    if (this.#callingSinceMs !== undefined) return;
-    this.#callingSinceMs = nowMs;
-    void Promise.resolve().then(this.#callerReturned);
   }
 
   /** Returns the room of a call that has ended, and learns from it. @param error undefined after a success */
@@ -154,15 +137,17 @@ export class FlowControl {
    */
   reacquire(claim: Claim, error: HoldfastError, signal?: AbortSignalLike): Promise<void> | undefined {
     if (this.#isClosed || signal?.aborted === true) return undefined;
+    if (!claim.hasExplicitDeadline) claim.deadlineAtMs = Number.POSITIVE_INFINITY;
     const nowMs = this.#clock.monotonicMs();
     const untilMs =
       nowMs + (error.retryAfterMs ?? 0) + equalJitterMs(FLOW_PAUSE_MS, claim.refusals, this.#random);
-    if (untilMs >= Math.min(claim.endsAtMs, claim.firstSentAtMs + getResendMsMax(claim))) return undefined;
+    if (untilMs >= Math.min(claim.deadlineAtMs, claim.firstSentAtMs + getResendMsMax(claim)))
+      return undefined;
     if (isRateLimit(error)) this.#limitedUntilMs = Math.max(this.#limitedUntilMs, untilMs);
     // The answers to other calls must not keep this one alive for ever.
     const givesUpAtMs =
       Math.max(claim.firstSentAtMs, this.#limitedUntilMs) + FLOW_RESEND_DEADLINES_MAX * this.#deadlineMs;
-    if (!Number.isFinite(claim.endsAtMs) && untilMs >= Math.min(givesUpAtMs, this.#expiresAtMs(claim)))
+    if (!claim.hasExplicitDeadline && untilMs >= Math.min(givesUpAtMs, this.#expiresAtMs(claim)))
       return undefined;
     claim.refusals++;
     if (isRefusal(error)) this.#window.refused(claim.sentAtMs, nowMs);
@@ -172,16 +157,16 @@ export class FlowControl {
   /** Rejects the wait of a call, if it has one. */
   withdraw({ waiter }: Claim, error: HoldfastError): void {
     if (waiter === undefined) return;
+    const hasRoom = waiter.list === this.#paused;
     this.#remove(waiter);
     waiter.reject(error);
-    if (waiter.pausedUntilMs !== undefined) this.release(waiter.claim);
+    if (hasRoom) this.release(waiter.claim);
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const lane of this.#allLanes)
-      while (lane.first !== undefined) this.withdraw(lane.first.claim, closedError());
-    for (const { claim } of this.#paused) this.withdraw(claim, closedError());
+    for (const list of [...this.#lanes, this.#paused])
+      while (list.first !== undefined) this.withdraw(list.first.claim, closedError());
     for (const listener of this.#closeListeners) listener();
   }
 
@@ -191,24 +176,19 @@ export class FlowControl {
 
   #free({ lane, bytes }: Claim): void {
     this.#usedBytes -= bytes;
-    lane.usedBytes -= bytes;
+    this.#lanes[lane].usedBytes -= bytes;
   }
 
   /** When a waiting call fails, unless an answer moves the queue first. */
   #expiresAtMs(claim: Claim): number {
-    if (Number.isFinite(claim.endsAtMs)) return claim.endsAtMs;
+    if (claim.hasExplicitDeadline) return claim.deadlineAtMs;
     const movedAtMs = Math.max(claim.sinceMs, this.#answeredAtMs, this.#unblockedAtMs);
     const limitedUntilMs = Math.min(this.#limitedUntilMs, movedAtMs + getResendMsMax(claim));
     const deadlines = claim.isChange ? FLOW_RESEND_DEADLINES_MAX : 1;
     return Math.max(movedAtMs, limitedUntilMs) + deadlines * this.#deadlineMs;
   }
 
-  #wait(
-    claim: Claim,
-    signal: AbortSignalLike | undefined,
-    refusal: HoldfastError | undefined,
-    pausedUntilMs: number | undefined,
-  ): Promise<void> {
+  #wait(claim: Claim, signal?: AbortSignalLike, refusal?: HoldfastError, pausedUntilMs = 0): Promise<void> {
     if (this.#isClosed) return Promise.reject(closedError());
     if (signal?.aborted === true) return Promise.reject(cancelledError(signal.reason));
     return new Promise((resolve, reject) => {
@@ -220,16 +200,16 @@ export class FlowControl {
         cancels,
         refusal,
         pausedUntilMs,
-        previous: undefined,
-        next: undefined,
+        list: undefined,
+        listPrevious: undefined,
+        listNext: undefined,
       };
       claim.waiter = waiter;
-      if (pausedUntilMs === undefined) claim.lane.push(waiter);
-      else this.#paused.add(waiter);
+      (refusal === undefined ? this.#lanes[claim.lane] : this.#paused).push(waiter);
       this.#waitingCount++;
       if (this.#cancelCheck === undefined) this.#scheduleCheck();
-      if (Number.isFinite(claim.endsAtMs)) {
-        const leftMs = Math.min(Math.max(0, claim.endsAtMs - this.#clock.monotonicMs()), DEADLINE_MS_MAX);
+      if (claim.hasExplicitDeadline) {
+        const leftMs = Math.min(Math.max(0, claim.deadlineAtMs - this.#clock.monotonicMs()), DEADLINE_MS_MAX);
         cancels.push(this.#clock.schedule(leftMs, () => this.#expire(waiter)));
       }
       if (this.#parent !== undefined) cancels.push(this.onClose(() => this.close()));
@@ -241,7 +221,7 @@ export class FlowControl {
   }
 
   #remove(waiter: Waiter): void {
-    if (!this.#paused.delete(waiter)) waiter.claim.lane.remove(waiter);
+    waiter.list?.remove(waiter);
     waiter.claim.waiter = undefined;
     for (const cancel of waiter.cancels) cancel();
     if (--this.#waitingCount > 0) return;
@@ -250,7 +230,7 @@ export class FlowControl {
   }
 
   #expire({ claim, refusal }: Waiter): void {
-    const detail = Number.isFinite(claim.endsAtMs)
+    const detail = claim.hasExplicitDeadline
       ? 'the call was not sent in time, because it waited behind other calls of its client'
       : `the call was not sent, because no earlier call of its client has been answered for ${this.#deadlineMs} ms`;
     this.withdraw(claim, refusal ?? new HoldfastError('HF_DEADLINE_EXCEEDED', { detail }));
@@ -260,7 +240,7 @@ export class FlowControl {
   #admit(): void {
     for (;;) {
       let next: Lane | undefined;
-      for (const lane of this.#allLanes)
+      for (const lane of this.#lanes)
         if (lane.first !== undefined && (next === undefined || lane.usedBytes < next.usedBytes)) next = lane;
       if (next?.first === undefined || !this.#hasRoom(next)) return;
       this.#grant(next.first, this.#clock.monotonicMs());
@@ -268,22 +248,15 @@ export class FlowControl {
   }
 
   #grant(waiter: Waiter, nowMs: number): void {
+    this.#noticeBlock(nowMs);
     if (nowMs >= this.#expiresAtMs(waiter.claim)) return this.#expire(waiter);
     this.#remove(waiter);
     this.take(waiter.claim, nowMs);
     waiter.resolve();
   }
 
-  /** Transports send only after this, so the time in which a caller has prepared a burst must not count for its first calls. */
-  readonly #callerReturned = (): void => {
-    const nowMs = this.#clock.monotonicMs();
-    if (nowMs - (this.#callingSinceMs ?? nowMs) > FLOW_BLOCKED_MS) this.#unblock(nowMs);
-    this.#callingSinceMs = undefined;
-  };
-
-  #unblock(nowMs: number): void {
-    this.#unblockedAtMs = nowMs;
-    this.#transport.restartDeadlines?.();
+  #noticeBlock(nowMs: number): void {
+    if (nowMs - this.#checkAtMs > FLOW_BLOCKED_MS) this.#unblockedAtMs = nowMs;
   }
 
   #scheduleCheck(): void {
@@ -294,30 +267,25 @@ export class FlowControl {
   /** One timer serves all waiting calls. Those whose pause ends in the same interval can then share a request again. */
   readonly #check = (): void => {
     const nowMs = this.#clock.monotonicMs();
-    // Timers run in the order of their times, so this one is ahead of the deadlines that have passed meanwhile.
-    if (nowMs - this.#checkAtMs > FLOW_BLOCKED_MS) this.#unblock(nowMs);
+    this.#noticeBlock(nowMs);
     this.#scheduleCheck();
     for (const waiter of this.#paused) {
-      if ((waiter.pausedUntilMs ?? nowMs) > nowMs) continue;
-      this.#paused.delete(waiter);
-      waiter.pausedUntilMs = undefined;
+      if (waiter.pausedUntilMs > nowMs) continue;
+      this.#paused.remove(waiter);
       this.#free(waiter.claim);
-      waiter.claim.lane.unshift(waiter);
+      this.#lanes[waiter.claim.lane].unshift(waiter);
     }
     this.#admit();
     const silenceMs = nowMs - this.#answeredAtMs;
     if (silenceMs >= FLOW_CHECK_MS) this.#probe(nowMs);
     if (silenceMs < this.#deadlineMs) return;
-    for (const lane of this.#allLanes) {
-      for (let waiter = lane.first; waiter !== undefined; waiter = waiter.next)
-        if (nowMs >= this.#expiresAtMs(waiter.claim)) this.#expire(waiter);
-    }
+    for (const lane of this.#lanes)
+      for (const waiter of lane) if (nowMs >= this.#expiresAtMs(waiter.claim)) this.#expire(waiter);
   };
 
   /** The window can be full of calls for an unavailable range. A call that is newer than the last probe may be for another one. */
   #probe(nowMs: number): void {
-    const { timed, reads, writes, requests } = this.lanes;
-    for (const { last } of [timed, reads, writes, requests]) {
+    for (const { last } of this.#lanes.slice(LANE.timed, LANE.requests + 1)) {
       if (last !== undefined && last.refusal === undefined && last.claim.sinceMs >= this.#probedAtMs)
         this.#grant(last, nowMs);
     }

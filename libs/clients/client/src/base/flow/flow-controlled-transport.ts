@@ -1,235 +1,100 @@
-import type { Random } from '@holdfast/io';
+import { assert, type Random } from '@holdfast/io';
 import {
   ForwardingTransport,
-  listQueueSteps,
   type Operation,
   type OpResult,
   type OpSink,
-  type Submitter,
   type Ticket,
   type Transport,
 } from '@holdfast/transport';
-import { HoldfastError, isWrite, OpKind } from '@holdfast/wire';
-import { cancelledError, isRefusal } from '../error-classification.ts';
-import { FLOW_OPERATION_BYTES, POOLED_OPS_MAX, transactionBytes } from '../limits.ts';
-import { IdempotentWrites } from '../retry/idempotent-writes.ts';
+import { POOLED_OPS_MAX } from '../limits.ts';
+import { chooseLane, type ControlledTransport, costOf } from './admission.ts';
+import { Call, type CallSender, type CallSink } from './call.ts';
 import { FlowControl } from './flow-control.ts';
-import { Claim, type Lane } from './lane.ts';
+import { LANE, type LaneId } from './lane.ts';
 
-/** The operations of applications. The others belong to administration and backups, which limit themselves. */
-const CONTROLLED: ReadonlySet<OpKind> = new Set<OpKind>([
-  OpKind.get,
-  OpKind.getRevision,
-  OpKind.scan,
-  OpKind.put,
-  OpKind.delete,
-  OpKind.increment,
-  OpKind.changeSet,
-  OpKind.deleteRange,
-  OpKind.transaction,
-  OpKind.lookup,
-]);
-
-/** The first transport of a client. It passes operations on when the {@link FlowControl} has room for them. */
-export class FlowControlledTransport extends ForwardingTransport {
-  readonly control: FlowControl;
-  /** Set over HTTP. A proxy can have delivered another copy of a refused write, so the next attempt needs the same key. */
-  readonly keys: IdempotentWrites | undefined;
+/** The first transport of an application that is connected to the nodes. What follows it does the work of a gateway. */
+export class FlowControlledTransport extends ForwardingTransport implements ControlledTransport {
+  readonly #flow: FlowControl;
   /** Unused objects for further operations. */
-  readonly #pool: ControlledOp[] = [];
+  readonly #pool: OperationCall[] = [];
 
-  /** @param parent see {@link FlowControl} */
-  constructor(inner: Transport, random: Random, parent?: FlowControl) {
+  constructor(inner: Transport, random: Random) {
     super(inner);
-    this.control = new FlowControl(inner, random, parent);
-    this.keys = inner instanceof IdempotentWrites ? inner : undefined;
+    this.#flow = new FlowControl(inner, random);
   }
 
   override get pendingOps(): number {
-    return this.inner.pendingOps + this.control.waitingCount;
+    return this.inner.pendingOps + this.#flow.waitingCount;
   }
 
-  /** The transport whose flow control a new call uses. */
-  forCall(): FlowControlledTransport {
-    return this;
+  getFlow(): FlowControl {
+    return this.#flow;
   }
 
   submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
-    const { kind, deadlineMs, transaction } = operation;
-    // A message would be delivered again if its acknowledgement waited.
-    if (!CONTROLLED.has(kind) || (transaction?.acknowledge?.length ?? 0) > 0)
-      return this.inner.submit(operation, sink, tag);
-    const { lanes } = this.control;
-    const lane = deadlineMs === undefined ? (isWrite(kind) ? lanes.writes : lanes.reads) : lanes.timed;
-    const op = this.#begin(this.inner, lane, operation, sink, tag);
-    if (this.control.tryAcquire(op, op.sinceMs)) op.send();
-    else op.sendAfter(this.control.acquire(op));
-    return op;
+    const lane = chooseLane(operation);
+    return lane === undefined
+      ? this.inner.submit(operation, sink, tag)
+      : this.#start(lane, operation, sink, tag);
   }
 
-  /** For a bulk call, which waits for room itself. Its operations are sent at once. */
-  together(): Submitter {
-    const inner = this.inner.together?.() ?? this.inner;
-    return {
-      clock: this.clock,
-      deadlineMs: this.deadlineMs,
-      submit: (operation, sink, tag) => {
-        const op = this.#begin(inner, this.control.lanes.bulk, operation, sink, tag);
-        this.control.take(op, op.sinceMs);
-        op.send();
-        return op;
-      },
-      cancel: (ticket, serial, cause) => this.cancel(ticket, serial, cause),
-    };
+  together(): Transport['submit'] {
+    return (operation, sink, tag) => this.#start(LANE.bulk, operation, sink, tag);
   }
 
   override cancel(ticket: Ticket, serial: number, cause: unknown): void {
-    if (!(ticket instanceof ControlledOp)) super.cancel(ticket, serial, cause);
+    if (!(ticket instanceof OperationCall)) super.cancel(ticket, serial, cause);
     else if (ticket.serial === serial) ticket.cancel(cause);
   }
 
   override close(): void {
     // In the other order, each cancelled operation would make room for a waiting one.
-    this.control.close();
+    this.#flow.close();
     super.close();
   }
 
-  #begin(inner: Submitter, lane: Lane, operation: Operation, sink: OpSink, tag: number): ControlledOp {
-    const op = this.#pool.pop() ?? new ControlledOp(this.control, this.#pool, inner);
-    op.begin(lane, costOf(operation), inner.clock.monotonicMs(), operation.deadlineMs);
-    op.inner = inner;
-    op.operation = this.keys?.identify(operation) ?? operation;
-    op.sink = sink;
-    op.tag = tag;
-    return op;
-  }
-}
-
-/** Gives each call a flow control of its own, so that it never waits for another call or depends on its timers (ADR 0176). */
-export class IsolatingTransport extends FlowControlledTransport {
-  readonly #random: Random;
-
-  constructor(inner: Transport, random: Random) {
-    super(inner, random);
-    this.#random = random;
+  #start(lane: LaneId, operation: Operation, sink: OpSink, tag: number): Ticket {
+    const call = this.#pool.pop() ?? new OperationCall(this.#sender, this.#pool);
+    call.begin(lane, costOf(operation), 'refusal', this.clock.monotonicMs(), operation.deadlineMs);
+    call.operation = operation;
+    call.start(this.#flow, sink, tag);
+    return call;
   }
 
-  override forCall(): FlowControlledTransport {
-    return new FlowControlledTransport(this.inner, this.#random, this.control);
-  }
-
-  override submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined {
-    return this.forCall().submit(operation, sink, tag);
-  }
+  readonly #sender: CallSender = {
+    send: (call: OperationCall, hasWaited) => {
+      const { operation } = call;
+      assert(operation !== undefined, 'a call that has ended is not sent');
+      const left = hasWaited ? call.withRemainingDeadline(operation, this.clock.monotonicMs()) : operation;
+      call.ticket = this.inner.submit(left, call, 0);
+      call.ticketSerial = call.ticket?.serial ?? 0;
+    },
+    abort: ({ ticket, ticketSerial }: OperationCall, cause) => {
+      if (ticket !== undefined) this.inner.cancel(ticket, ticketSerial, cause);
+    },
+  };
 }
 
-/** The flow control for a new call of the client with this transport. Undefined for a client that acts for others. */
-export function findFlow(transport: Transport): FlowControlledTransport | undefined {
-  return transport instanceof FlowControlledTransport ? transport.forCall() : undefined;
-}
-
-/** How much of the window an operation takes, in bytes. */
-export function costOf({ key, value, transaction }: Operation): number {
-  if (transaction === undefined) return FLOW_OPERATION_BYTES + key.length + (value?.length ?? 0);
-  const { checks, success, enqueue = [] } = transaction;
-  const steps = Math.max(1, checks.length + success.length + listQueueSteps(transaction).length);
-  const bodyBytes = enqueue.reduce((sum, { body }) => sum + body.length, 0);
-  return steps * FLOW_OPERATION_BYTES + transactionBytes(transaction) + bodyBytes;
-}
-
-/** One operation from its call to its result. Objects are reused, so an operation that need not wait allocates nothing here. */
-class ControlledOp extends Claim implements OpSink, Ticket {
-  readonly #control: FlowControl;
-  readonly #pool: ControlledOp[];
-  serial = 0;
-  inner: Submitter;
-  /** These two are undefined when it has ended. */
+/** Objects are reused, so an operation that need not wait allocates nothing here. */
+class OperationCall extends Call<OpResult> implements OpSink {
+  readonly #pool: OperationCall[];
   operation: Operation | undefined = undefined;
-  sink: OpSink | undefined = undefined;
-  tag = 0;
-  #ticket: Ticket | undefined = undefined;
-  #ticketSerial = 0;
-  #cancellation: HoldfastError | undefined = undefined;
+  ticket: Ticket | undefined = undefined;
+  ticketSerial = 0;
 
-  constructor(control: FlowControl, pool: ControlledOp[], inner: Submitter) {
-    super(control.lanes.reads);
-    this.#control = control;
+  constructor(sender: CallSender, pool: OperationCall[]) {
+    super(sender);
     this.#pool = pool;
-    this.inner = inner;
   }
 
   get isDoneWithResults(): boolean {
-    return this.sink?.isDoneWithResults === true;
+    return (this.sink as OpSink | undefined)?.isDoneWithResults === true;
   }
 
-  /** The operation must have room. */
-  send(): void {
-    if (this.operation === undefined) return;
-    try {
-      this.#ticket = this.inner.submit(this.operation, this, 0);
-      this.#ticketSerial = this.#ticket?.serial ?? 0;
-    } catch (error) {
-      // A callback of the application has thrown. The transport may still report to this object, so it is not reused.
-      this.operation = this.sink = undefined;
-      this.#control.release(this);
-      throw error;
-    }
-  }
-
-  sendAfter(wait: Promise<void>): void {
-    this.#ticket = undefined;
-    wait.then(
-      () => this.#resume(),
-      (error: HoldfastError) => this.#fail(error),
-    );
-  }
-
-  cancel(cause: unknown): void {
-    if (this.#ticket === undefined) {
-      this.#cancellation = cancelledError(cause);
-      this.#control.withdraw(this, this.#cancellation);
-    } else {
-      this.inner.cancel(this.#ticket, this.#ticketSerial, cause);
-    }
-  }
-
-  done(result: OpResult): void {
-    const { sink, tag } = this;
-    if (sink === undefined) return;
-    this.#control.complete(this);
-    this.#end();
-    sink.done(result, tag);
-  }
-
-  failed(error: HoldfastError): void {
-    if (this.sink === undefined) return;
-    const wait = isRefusal(error) ? this.#control.reacquire(this, error) : undefined;
-    if (wait !== undefined) return this.sendAfter(wait);
-    this.#control.complete(this, error);
-    this.#fail(error);
-  }
-
-  #resume(): void {
-    const { operation, sink, tag } = this;
-    // It can be cancelled after it has got room, and before this runs.
-    if (this.#cancellation !== undefined) return this.failed(this.#cancellation);
-    this.operation = operation && this.withRemainingDeadline(operation, this.inner.clock.monotonicMs());
-    try {
-      this.send();
-    } catch (cause) {
-      sink?.failed(new HoldfastError('HF_INTERNAL', { outcome: 'unknown', cause }), tag);
-    }
-  }
-
-  #fail(error: HoldfastError): void {
-    const { sink, tag } = this;
-    this.#end();
-    sink?.failed(error, tag);
-  }
-
-  #end(): void {
-    this.serial++;
-    this.operation = this.sink = this.#ticket = this.#cancellation = undefined;
+  protected override end(): CallSink<OpResult> | undefined {
+    this.operation = this.ticket = undefined;
     if (this.#pool.length < POOLED_OPS_MAX) this.#pool.push(this);
+    return super.end();
   }
 }

@@ -1,8 +1,28 @@
 import type { Cancel } from '@holdfast/io';
 import type { HoldfastError } from '@holdfast/wire';
+import { type Listed, OpList } from '../op-list.ts';
+
+export const LANE = {
+  /** Single calls with an explicit deadline, whose time is already running. */
+  timed: 0,
+  reads: 1,
+  writes: 2,
+  /** Statements, and requests for queues and rate limits. */
+  requests: 3,
+  /** The starts of interactive transactions. */
+  transactions: 4,
+  bulk: 5,
+} as const;
+export type LaneId = (typeof LANE)[keyof typeof LANE];
+
+/**
+ * When a call returns to its lane: never, or after a refusal. The first request of an `UPDATE` or `DELETE` (`change`) and its further
+ * ones (`batch`) also return after other errors, and wait longer.
+ */
+export type Resend = 'never' | 'refusal' | 'change' | 'batch';
 
 /** A call that waits in its client. */
-export interface Waiter {
+export interface Waiter extends Listed<Waiter> {
   readonly claim: Claim;
   readonly resolve: () => void;
   readonly reject: (error: HoldfastError) => void;
@@ -10,79 +30,63 @@ export interface Waiter {
   readonly cancels: Cancel[];
   /** Why the call has to be sent again. */
   readonly refusal: HoldfastError | undefined;
-  /** Until this time, a refused call keeps its room and is not in its lane. Undefined while it is in its lane. */
-  pausedUntilMs: number | undefined;
-  previous: Waiter | undefined;
-  next: Waiter | undefined;
+  /** Until this time, a refused call keeps its room and is not in its lane. */
+  readonly pausedUntilMs: number;
 }
 
-/** The place of one call in the flow control, across its attempts. Times are those of the monotonic clock. */
+/** The deadline of a call and its place in the flow control, across its attempts. Times are those of the monotonic clock. */
 export class Claim {
-  lane: Lane;
+  lane: LaneId = LANE.reads;
   /** Its cost. */
   bytes = 0;
+  resend: Resend = 'never';
   /** The queue cannot have stood still for this call before this time. */
   sinceMs = 0;
-  /** Its explicit deadline; infinite if it has the default one. */
-  endsAtMs = Number.POSITIVE_INFINITY;
+  /** An explicit deadline counts from the call. The default one is infinite until the call is sent, and again while it waits. */
+  deadlineAtMs = Number.POSITIVE_INFINITY;
+  hasExplicitDeadline = false;
   sentAtMs = 0;
   firstSentAtMs = 0;
   /** At least half of the window was in use when it was sent. */
   isLimited = false;
   refusals = 0;
-  /** It is a request of an `UPDATE` or `DELETE`, which waits longer than other calls so that it does not stay half applied. */
-  isChange = false;
   waiter: Waiter | undefined = undefined;
 
-  constructor(lane: Lane) {
-    this.lane = lane;
+  get isChange(): boolean {
+    return this.resend === 'change' || this.resend === 'batch';
   }
 
   /** Prepares this object for a new call. */
-  begin(lane: Lane, bytes: number, nowMs: number, deadlineMs = Number.POSITIVE_INFINITY): this {
+  begin(
+    lane: LaneId,
+    bytes: number,
+    resend: Resend,
+    nowMs: number,
+    deadlineMs = Number.POSITIVE_INFINITY,
+  ): this {
     this.lane = lane;
     this.bytes = bytes;
+    this.resend = resend;
     this.sinceMs = nowMs;
-    this.endsAtMs = nowMs + deadlineMs;
+    this.deadlineAtMs = nowMs + deadlineMs;
+    this.hasExplicitDeadline = Number.isFinite(deadlineMs);
     this.refusals = 0;
     return this;
   }
 
-  /** The options of the call after a wait, with what is left of an explicit deadline. */
+  /** The options for a part of the call, with what is left of an explicit deadline. */
   withRemainingDeadline<O extends { readonly deadlineMs?: number | undefined }>(
     options: O,
     nowMs: number,
   ): O {
-    if (this.endsAtMs === Number.POSITIVE_INFINITY) return options;
-    return { ...options, deadlineMs: Math.max(0, Math.ceil(this.endsAtMs - nowMs)) };
+    if (!this.hasExplicitDeadline) return options;
+    const deadlineMs = Math.max(0, Math.ceil(this.deadlineAtMs - nowMs));
+    return deadlineMs === options.deadlineMs ? options : { ...options, deadlineMs };
   }
 }
 
-/** The calls of one kind. Those that wait form a doubly linked list, because any of them can be aborted. */
-export class Lane {
+/** The waiting calls of one kind. */
+export class Lane extends OpList<Waiter> {
   /** The cost of its calls in flight. */
   usedBytes = 0;
-  first: Waiter | undefined = undefined;
-  last: Waiter | undefined = undefined;
-
-  push(waiter: Waiter): void {
-    this.#link(this.last, waiter);
-    this.#link(waiter, undefined);
-  }
-
-  unshift(waiter: Waiter): void {
-    this.#link(waiter, this.first);
-    this.#link(undefined, waiter);
-  }
-
-  remove({ previous, next }: Waiter): void {
-    this.#link(previous, next);
-  }
-
-  #link(previous: Waiter | undefined, next: Waiter | undefined): void {
-    if (previous === undefined) this.first = next;
-    else previous.next = next;
-    if (next === undefined) this.last = previous;
-    else next.previous = previous;
-  }
 }

@@ -27,13 +27,6 @@ export class DeadlineQueue {
     this.#wheel.remove(op);
   }
 
-  /** Clears all alarms, and returns their operations. */
-  takeAll(): readonly PendingOp[] {
-    const ops: PendingOp[] = [];
-    this.#wheel.drain((op) => ops.push(op));
-    return ops;
-  }
-
   /** Stops permanently and calls `each` for every operation with an alarm. */
   drain(each: (op: PendingOp) => void): void {
     this.#stopped = true;

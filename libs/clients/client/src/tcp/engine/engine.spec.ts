@@ -23,6 +23,35 @@ const engineOf = ({ network, clock, nodes }: FakeCluster): Engine =>
     proxy: false,
   });
 
+it.each([8000, 300_000])(
+  'begins a default deadline only when its caller returns, after %i ms',
+  async (blockedMs) => {
+    const cluster = await FakeCluster.start(3);
+    // It has no connection yet.
+    const client = cluster.client({ exactlyOnce: true });
+    const ends = Promise.allSettled([
+      client.execute(put('explicit', { deadlineMs: 5000 })),
+      ...Array.from({ length: 1000 }, (_, i) => client.execute(put(`k${i}`))),
+    ]);
+    cluster.clock.block(blockedMs);
+    const [explicit, ...others] = (await cluster.clock.settle(ends)).map(({ status }) => status);
+    expect([explicit, new Set(others)]).toEqual(['rejected', new Set(['fulfilled'])]);
+    await client.close();
+  },
+);
+
+it('does not send an operation that is closed in its own turn', async () => {
+  const cluster = await FakeCluster.start(3);
+  const client = await cluster.readyClient();
+  const written = client.execute(put('a'));
+  void client.close();
+  expect(await cluster.clock.failure(written, 1)).toMatchObject({
+    code: 'HF_CANCELLED',
+    outcome: 'not_applied',
+  });
+  expect(client.pendingOps).toBe(0);
+});
+
 describe('routing and batching', () => {
   it('writes and reads across ranges and leaders', async () => {
     const cluster = await FakeCluster.start(3, ['g', 'p']);

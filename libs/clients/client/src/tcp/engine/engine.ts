@@ -47,6 +47,7 @@ import { closedError, FATAL } from '../../base/error-classification.ts';
 import { deadlineError, PendingOps } from './pending-ops.ts';
 import { LinkTable } from './link-table.ts';
 import { BroadcastLookup, type LookupHost } from './broadcast-lookup.ts';
+import { OpList } from '../../base/op-list.ts';
 import type { PendingOp } from './pending-op.ts';
 import { Readiness } from '../../base/readiness.ts';
 import { validateOperation } from '../../base/refusal.ts';
@@ -57,7 +58,7 @@ import { Retries } from './retries.ts';
  * a node for each attempt, the links carry it, and {@link Retries} decides what follows an error. Uses callbacks; the API
  * adds promises.
  *
- * An operation always has an alarm (deadline or retry). Besides, it is in at most one of: the queue of a link, a sent
+ * An operation that has started always has an alarm (deadline or retry). Besides, it is in at most one of: the queue of a link, a sent
  * batch, the parked list of a route, a list of the map source.
  */
 export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, LookupHost, WatchesHost {
@@ -77,6 +78,8 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
   #clusterOriginMs: number | undefined;
   readonly #watches: Watches;
   readonly #hedgedReads: HedgedReads | undefined;
+  /** The operations of this turn that have the default deadline. It begins when they can leave, however long their caller runs. */
+  readonly #unstarted = new OpList<PendingOp>();
   readonly #dirty: NodeLink[] = [];
   #flushPlanned = false;
   #clusterId: Uint8Array;
@@ -107,10 +110,6 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
 
   get pendingOps(): number {
     return this.#pending.count;
-  }
-
-  restartDeadlines(): void {
-    this.#pending.restartDeadlines(this.deadlineMs);
   }
 
   get lastError(): HoldfastError | undefined {
@@ -178,7 +177,7 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
     const isBroadcast = operation.kind === OpKind.lookup && operation.range === undefined;
     if (!isBroadcast || this.#closed || validateOperation(operation) !== undefined)
       return this.submitTo(operation, sink, tag);
-    return new BroadcastLookup(this, operation, sink, tag, this.#resolveDeadline(operation));
+    return new BroadcastLookup(this, operation, sink, tag, this.#resolveDeadline(operation.deadlineMs));
   }
 
   /** Submits to one range. @param avoid a node that must not answer a weak read; 0 = none */
@@ -190,11 +189,23 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
       this.clock.defer(() => sink.failed(refusal, tag));
       return undefined;
     }
+    const trace = operation.trace ?? this.#options.trace?.();
     const nowMs = this.clock.monotonicMs();
-    const op = this.#pending.begin(operation, sink, tag, nowMs, this.#resolveDeadline(operation), avoid);
-    op.trace ??= this.#options.trace?.();
-    this.#dispatcher.begin(op, nowMs);
+    const deadlineMs = this.#resolveDeadline(operation.deadlineMs);
+    const op = this.#pending.begin(operation, sink, tag, nowMs, deadlineMs, avoid);
+    op.trace = trace;
+    if (operation.deadlineMs !== undefined || this.#options.proxy) {
+      this.#start(op, nowMs, deadlineMs);
+    } else {
+      this.#unstarted.push(op);
+      this.#planFlush();
+    }
     return op;
+  }
+
+  #start(op: PendingOp, nowMs: number, deadlineMs: number): void {
+    this.#pending.start(op, nowMs, deadlineMs);
+    this.#dispatcher.begin(op, nowMs);
   }
 
   /** Ranges of the map in use. */
@@ -221,6 +232,7 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
     this.#watches.close(closedError());
     this.#dispatcher.close();
     this.#pending.drain((op) => this.cancel(op, op.serial, undefined));
+    for (let op; (op = this.#unstarted.first) !== undefined;) this.cancel(op, op.serial, undefined);
     this.#links.close(closedError());
     this.#readiness.settle(closedError());
   }
@@ -281,9 +293,7 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
       link.dirty = true;
       this.#dirty.push(link);
     }
-    if (this.#flushPlanned) return;
-    this.#flushPlanned = true;
-    this.clock.defer(this.#flush);
+    this.#planFlush();
   }
 
   getLink(node: NodeId): NodeLink | undefined {
@@ -365,10 +375,21 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
     this.#pending.fail(op, deadlineError(op, noMap ? (this.#lastError?.message ?? '') : op.lastError));
   }
 
+  #planFlush(): void {
+    if (this.#flushPlanned) return;
+    this.#flushPlanned = true;
+    this.clock.defer(this.#flush);
+  }
+
   /** Called at the end of a turn: all links with queued operations send them. */
   readonly #flush = (): void => {
-    this.#flushPlanned = false;
     const nowMs = this.clock.monotonicMs();
+    try {
+      for (let op; (op = this.#unstarted.shift()) !== undefined;)
+        this.#start(op, nowMs, this.#resolveDeadline());
+    } finally {
+      this.#flushPlanned = false;
+    }
     for (const link of this.#dirty.splice(0)) {
       link.dirty = false;
       link.pump(nowMs);
@@ -376,7 +397,7 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
     this.#dispatcher.refreshOldMap(nowMs);
   };
 
-  #resolveDeadline({ deadlineMs = this.#options.deadlineMs }: Operation): number {
+  #resolveDeadline(deadlineMs = this.deadlineMs): number {
     return Math.min(Math.max(0, deadlineMs), DEADLINE_MS_MAX);
   }
 }

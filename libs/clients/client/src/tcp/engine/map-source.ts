@@ -6,7 +6,7 @@ import {
   MAP_TIMEOUT_MS,
 } from '../../base/limits.ts';
 import type { NodeLink } from '../link/node-link.ts';
-import { OpList } from './op-list.ts';
+import { OpList } from '../../base/op-list.ts';
 import type { PendingOp } from './pending-op.ts';
 
 /** The number of maps that an operation gets from the preferred node, before the others are asked in turn. */

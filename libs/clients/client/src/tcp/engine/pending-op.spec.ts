@@ -9,7 +9,7 @@ it('sends again, after a lost connection, a transaction that only reads', () => 
     const op = new PendingOp();
     const transaction = { checks: [], success: [{ kind, key }], failure: [] };
     const sink = { done: () => undefined, failed: () => undefined };
-    op.begin({ kind: OpKind.transaction, keyspace: 'default', key, transaction }, sink, 0, 0, 0);
+    op.begin({ kind: OpKind.transaction, keyspace: 'default', key, transaction }, sink, 0, 0);
     return op.idempotent;
   };
   expect([idempotent(OpKind.get), idempotent(OpKind.put)]).toEqual([true, false]);

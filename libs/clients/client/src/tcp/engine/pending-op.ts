@@ -25,7 +25,7 @@ import type { CircuitBreaker } from '../../base/retry/circuit-breaker.ts';
 import type { TenantLoad } from '../link/tenant-load.ts';
 import type { WindowedWrite } from '../../base/retry/write-windows.ts';
 import type { Route } from '../routing/route.ts';
-import type { Listed, OpList } from './op-list.ts';
+import type { Listed, OpList } from '../../base/op-list.ts';
 import type { WriteSession } from './write-session.ts';
 import type { Timed } from './timer-wheel.ts';
 import { OP_OVERHEAD_BYTES, transactionBytes } from '../../base/limits.ts';
@@ -120,8 +120,8 @@ export class PendingOp
   sink: OpSink | undefined = undefined;
   tag = 0;
   serial = 0;
+  /** Set when it starts: see `PendingOps.start`. */
   deadlineAtMs = 0;
-  hasDefaultDeadline = false;
   /** Its size for the limits of the client. */
   bytes = 0;
   /** The load of its tenant; undefined for a client without tenants. */
@@ -198,7 +198,7 @@ export class PendingOp
     return this.anyReplica || this.isLeaderless;
   }
 
-  begin(requested: Operation, sink: OpSink, tag: number, deadlineAtMs: number, avoid: NodeId | 0): void {
+  begin(requested: Operation, sink: OpSink, tag: number, avoid: NodeId | 0): void {
     // Nodes evaluate patches and conditions on fields only in transactions.
     const needsTransaction = isKeyWrite(requested) && (requested.patchFlags ?? requested.where) !== undefined;
     const operation: Operation = needsTransaction ? toKeyTransaction(requested, 'fail') : requested;
@@ -257,8 +257,6 @@ export class PendingOp
     this.trace = operation.trace;
     this.meter = operation.meter;
     this.tag = tag;
-    this.deadlineAtMs = deadlineAtMs;
-    this.hasDefaultDeadline = operation.deadlineMs === undefined;
     this.bytes =
       OP_OVERHEAD_BYTES +
       this.key.length +

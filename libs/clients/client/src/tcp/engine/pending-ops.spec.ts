@@ -1,4 +1,4 @@
-import { decodeUtf8, Prng } from '@holdfast/io';
+import { Prng } from '@holdfast/io';
 import type { OpSink } from '@holdfast/transport';
 import { expect, it } from 'vitest';
 import { put } from '../../../testing/ops.ts';
@@ -28,27 +28,4 @@ it('one tenant leaves capacity for the operations of others', () => {
   expect(pending.refusal({ tenant: 9 })).toBeUndefined();
   // A client with a single tenant uses all of it.
   expect(fill(0)).toBe(most - first - second);
-});
-
-it.each([
-  { blockedMs: 8000, woken: ['explicit', 'retry'] },
-  { blockedMs: 300_000, woken: ['default', 'explicit', 'retry'] },
-])('restarts default deadlines after $blockedMs ms only if their keys last', async ({ blockedMs, woken }) => {
-  const clock = new VirtualClock();
-  const seen: unknown[] = [];
-  const pending = new PendingOps({ clock, random: new Prng(1), proxy: false }, ({ key }) =>
-    seen.push(decodeUtf8(key)),
-  );
-  const sink: OpSink = { done: () => undefined, failed: () => undefined };
-  const begin = (key: string, deadlineMs?: number) =>
-    pending.begin(put(key, { deadlineMs }), sink, 0, clock.monotonicMs(), 5000, 0);
-  begin('default');
-  begin('explicit', 5000);
-  pending.wakeIn(begin('retry'), 100);
-  clock.block(blockedMs);
-  pending.restartDeadlines(5000);
-  await clock.run(4000);
-  expect(new Set(seen)).toEqual(new Set(woken));
-  await clock.run(2000);
-  expect(seen).toHaveLength(3);
 });

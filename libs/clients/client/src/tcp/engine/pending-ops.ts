@@ -1,7 +1,7 @@
 import type { Clock, NodeId, Random } from '@holdfast/io';
 import type { Operation, OpSink } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
-import { BRIEF_CALL_MS_MAX, PENDING_BYTES_MAX, PENDING_OPS_MAX, POOLED_OPS_MAX } from '../../base/limits.ts';
+import { PENDING_BYTES_MAX, PENDING_OPS_MAX, POOLED_OPS_MAX } from '../../base/limits.ts';
 import { TenantLoads } from '../link/tenant-load.ts';
 import { DeadlineQueue } from './deadline-queue.ts';
 import type { EngineOptions } from './engine-options.ts';
@@ -66,7 +66,7 @@ export class PendingOps {
     avoid: NodeId | 0,
   ): PendingOp {
     const op = this.#pool.pop() ?? new PendingOp();
-    op.begin(operation, sink, tag, nowMs + deadlineMs, avoid);
+    op.begin(operation, sink, tag, avoid);
     if (this.#random !== undefined && joinsSession(operation, deadlineMs)) {
       if (this.#session?.isFull !== false) this.#session = new WriteSession(this.#random);
       op.join(this.#session);
@@ -75,8 +75,13 @@ export class PendingOps {
     this.#bytes += op.bytes;
     op.submittedAtMs = nowMs;
     op.load = this.#loads.begun(operation.tenant ?? 0, op);
-    this.#alarm.set(op, op.deadlineAtMs, nowMs);
     return op;
+  }
+
+  /** Starts the deadline of an operation that has begun. */
+  start(op: PendingOp, nowMs: number, deadlineMs: number): void {
+    op.deadlineAtMs = nowMs + deadlineMs;
+    this.#alarm.set(op, op.deadlineAtMs, nowMs);
   }
 
   /** The operation wakes after `delayMs`, but not later than at its deadline. */
@@ -84,17 +89,6 @@ export class PendingOps {
     const nowMs = this.#clock.monotonicMs();
     this.#alarm.clear(op);
     this.#alarm.set(op, Math.min(nowMs + delayMs, op.deadlineAtMs), nowMs);
-  }
-
-  /** See `Transport.restartDeadlines`. @param deadlineMs the default one */
-  restartDeadlines(deadlineMs: number): void {
-    const nowMs = this.#clock.monotonicMs();
-    const atMs = nowMs + deadlineMs;
-    for (const op of this.#alarm.takeAll()) {
-      const awaitsRetry = op.wakeAtMs < op.deadlineAtMs;
-      if (op.hasDefaultDeadline && atMs <= op.submittedAtMs + BRIEF_CALL_MS_MAX) op.deadlineAtMs = atMs;
-      this.#alarm.set(op, awaitsRetry ? op.wakeAtMs : op.deadlineAtMs, nowMs);
-    }
   }
 
   /** The operation has just woken; it wakes again at its deadline. */

@@ -9,7 +9,7 @@ import {
   OpKind,
 } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
-import { OpList } from '../engine/op-list.ts';
+import { OpList } from '../../base/op-list.ts';
 import { PendingOp } from '../engine/pending-op.ts';
 import { BATCH_BYTES_TARGET } from '../../base/limits.ts';
 import { Route } from '../routing/route.ts';
@@ -37,9 +37,9 @@ const queueOf = (...operations: readonly Partial<Operation>[]): OpList<PendingOp
       { kind: OpKind.get, keyspace: 7 as KeyspaceId, key: utf8(`k${i}`), ...more } as Operation,
       sink,
       i,
-      5000,
       0,
     );
+    op.deadlineAtMs = 5000;
     op.route = route;
     queue.push(op);
   }

@@ -24,7 +24,7 @@ import {
   readRangeMap,
   BATCH_OPS_MAX,
 } from '@holdfast/wire';
-import { OpList } from '../engine/op-list.ts';
+import { OpList } from '../../base/op-list.ts';
 import type { PendingOp } from '../engine/pending-op.ts';
 import { chargeWrite, type MeteredWrite } from './charge-write.ts';
 import {

@@ -2,7 +2,7 @@ import { utf8 } from '@holdfast/io';
 import { OpKind } from '@holdfast/wire';
 import { beforeEach, expect, it } from 'vitest';
 import { PendingOp } from '../engine/pending-op.ts';
-import { OpList } from '../engine/op-list.ts';
+import { OpList } from '../../base/op-list.ts';
 import { SendQueue } from './send-queue.ts';
 import { TenantLoads } from './tenant-load.ts';
 
@@ -17,7 +17,7 @@ beforeEach(() => {
 function push(tenant: number, valueBytes: number): PendingOp {
   const op = new PendingOp();
   const value = new Uint8Array(valueBytes);
-  op.begin({ kind: OpKind.put, keyspace: 'default', key: utf8('k'), value }, SINK, tenant, 5000, 0);
+  op.begin({ kind: OpKind.put, keyspace: 'default', key: utf8('k'), value }, SINK, tenant, 0);
   op.load = loads.begun(tenant, op);
   queue.push(op);
   return op;
@@ -50,7 +50,7 @@ it('sends a get beside a long write of its tenant', () => {
   push(1, 4_000_000);
   send();
   const get = new PendingOp();
-  get.begin({ kind: OpKind.get, keyspace: 'default', key: utf8('other') }, SINK, 1, 5000, 0);
+  get.begin({ kind: OpKind.get, keyspace: 'default', key: utf8('other') }, SINK, 1, 0);
   get.load = loads.begun(1, get);
   queue.push(get);
   push(1, 100);

@@ -1,5 +1,5 @@
 import { OpKind } from '@holdfast/wire';
-import { OpList } from '../engine/op-list.ts';
+import { OpList } from '../../base/op-list.ts';
 import type { PendingOp } from '../engine/pending-op.ts';
 import { RecentTenants } from './recent-tenants.ts';
 import type { TenantLoad } from './tenant-load.ts';

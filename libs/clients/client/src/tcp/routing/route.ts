@@ -1,6 +1,6 @@
 import type { Cancel, NodeId, RangeId } from '@holdfast/io';
 import type { RangeEntry } from '@holdfast/transport';
-import { type Listed, OpList } from '../engine/op-list.ts';
+import { type Listed, OpList } from '../../base/op-list.ts';
 import type { LeaderSearch } from './leader-search.ts';
 
 /** The state of one range in addition to the map: its leader, or the search for it. */

@@ -36,7 +36,7 @@ describe('the limits of a keyspace', () => {
   ): string | undefined => {
     const op = new PendingOp();
     const sink = { done: () => undefined, failed: () => undefined };
-    op.begin({ keyspace, ...operation }, sink, 0, 0, 0);
+    op.begin({ keyspace, ...operation }, sink, 0, 0);
     const miss = router.resolve(op);
     return typeof miss === 'object' ? miss.code : miss;
   };
@@ -96,7 +96,7 @@ it('finds the next keyspace of the same name when a leaderless one has been dele
   install(7, [1 as NodeId]);
   const op = new PendingOp();
   const sink = { done: () => undefined, failed: () => undefined };
-  op.begin({ kind: OpKind.get, keyspace: 'carts', key: utf8('k') }, sink, 0, 0, 0);
+  op.begin({ kind: OpKind.get, keyspace: 'carts', key: utf8('k') }, sink, 0, 0);
   expect([router.resolve(op), op.needsNoLeader]).toEqual([undefined, true]);
   install(8);
   expect([router.resolve(op), op.needsNoLeader]).toEqual([undefined, false]);
@@ -117,13 +117,7 @@ it('requests a newer map when any step of a transaction names an unknown keyspac
   const put = { kind: OpKind.put, key: utf8('k'), keyspace: 8 as KeyspaceId };
   const transaction = { checks: [], success: [put], failure: [] };
   const sink = { done: () => undefined, failed: () => undefined };
-  op.begin(
-    { kind: OpKind.transaction, keyspace: 7 as KeyspaceId, key: utf8('k'), transaction },
-    sink,
-    0,
-    0,
-    0,
-  );
+  op.begin({ kind: OpKind.transaction, keyspace: 7 as KeyspaceId, key: utf8('k'), transaction }, sink, 0, 0);
   expect(router.resolve(op)).toBe('keyspace-id');
   install(known, { keyspaceId: 8 as KeyspaceId, name: 'carts', ...settings, replicas: [1 as NodeId] });
   expect(router.resolve(op)).toBe('HF_UNSUPPORTED');

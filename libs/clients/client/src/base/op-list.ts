@@ -10,7 +10,7 @@ export interface Listed<T extends Listed<T>> {
 /** A queue with removal from any position in constant time. The links are in the elements, so nothing is allocated. */
 export class OpList<T extends Listed<T>> {
   first: T | undefined;
-  #last: T | undefined;
+  last: T | undefined;
   #length = 0;
 
   get length(): number {
@@ -20,11 +20,11 @@ export class OpList<T extends Listed<T>> {
   push(element: T): void {
     assert(element.list === undefined, 'an element is in one list at most');
     element.list = this;
-    element.listPrevious = this.#last;
+    element.listPrevious = this.last;
     element.listNext = undefined;
-    if (this.#last === undefined) this.first = element;
-    else this.#last.listNext = element;
-    this.#last = element;
+    if (this.last === undefined) this.first = element;
+    else this.last.listNext = element;
+    this.last = element;
     this.#length++;
   }
 
@@ -33,7 +33,7 @@ export class OpList<T extends Listed<T>> {
     element.list = this;
     element.listPrevious = undefined;
     element.listNext = this.first;
-    if (this.first === undefined) this.#last = element;
+    if (this.first === undefined) this.last = element;
     else this.first.listPrevious = element;
     this.first = element;
     this.#length++;
@@ -50,12 +50,20 @@ export class OpList<T extends Listed<T>> {
     const { listPrevious, listNext } = element;
     if (listPrevious === undefined) this.first = listNext;
     else listPrevious.listNext = listNext;
-    if (listNext === undefined) this.#last = listPrevious;
+    if (listNext === undefined) this.last = listPrevious;
     else listNext.listPrevious = listPrevious;
     element.list = undefined;
     element.listPrevious = undefined;
     element.listNext = undefined;
     this.#length--;
+  }
+
+  /** The current element may be removed meanwhile, but no other. */
+  *[Symbol.iterator](): Iterator<T> {
+    for (let element = this.first, next; element !== undefined; element = next) {
+      next = element.listNext;
+      yield element;
+    }
   }
 
   /** Moves all elements to the end of `target`, in order. */

@@ -1,0 +1,135 @@
+import type { AbortSignalLike, Ticket } from '@holdfast/transport';
+import { HoldfastError } from '@holdfast/wire';
+import { cancelledError, closedError, finalError, isRefusal } from '../error-classification.ts';
+import type { FlowControl } from './flow-control.ts';
+import { Claim, LANE } from './lane.ts';
+
+/** Receives the end of a call, exactly once. */
+export interface CallSink<Result> {
+  done(result: Result, tag: number): void;
+  failed(error: HoldfastError, tag: number): void;
+}
+
+/** Sends the calls that have room. Both methods lead to `done` or `failed` of the call. */
+export interface CallSender {
+  send(call: Call, hasWaited: boolean): void;
+  /** Absent if the attempt has the signal of the call. */
+  abort?(call: Call, cause: unknown): void;
+}
+
+/**
+ * One call of a client, from when it is made until it ends: its deadline, its outcome and its place under the window (ADR 0172).
+ * It waits for room, is sent, and after an error either ends or returns to its lane.
+ */
+export class Call<Result = unknown> extends Claim implements Ticket {
+  serial = 0;
+  /** A lost response leaves its outcome unknown. */
+  isWrite = true;
+  /** It is applied once, however often it is sent. */
+  idempotent = false;
+  /** An attempt has ended without a known outcome. */
+  maybeApplied = false;
+  protected sink: CallSink<Result> | undefined = undefined;
+  readonly #sender: CallSender;
+  #tag = 0;
+  #flow: FlowControl | undefined = undefined;
+  #isSent = false;
+  #cancellation: HoldfastError | undefined = undefined;
+  /** Ends its waits. */
+  #signal: AbortSignalLike | undefined = undefined;
+
+  constructor(sender: CallSender) {
+    super();
+    this.#sender = sender;
+  }
+
+  /** Follows {@link begin}. @param flow undefined for a call that bypasses the window */
+  start(flow: FlowControl | undefined, sink: CallSink<Result>, tag = 0, signal?: AbortSignalLike): void {
+    this.sink = sink;
+    this.#tag = tag;
+    this.#flow = flow;
+    this.#signal = signal;
+    this.#cancellation = undefined;
+    this.maybeApplied = false;
+    // Unlike the batch of a change, an operation of a bulk call has already waited, with its group.
+    if (this.lane === LANE.bulk && !this.isChange) flow?.take(this, this.sinceMs);
+    else if (flow?.tryAcquire(this, this.sinceMs) === false)
+      return this.#sendAfter(flow.acquire(this, signal));
+    this.#send(false);
+  }
+
+  cancel(cause: unknown): void {
+    if (this.#isSent) return this.#sender.abort?.(this, cause);
+    this.#cancellation = cancelledError(cause);
+    this.#flow?.withdraw(this, this.#cancellation);
+  }
+
+  done(result: Result): void {
+    if (!this.#isSent) return;
+    const tag = this.#tag;
+    this.#isSent = false;
+    this.#flow?.complete(this);
+    this.end()?.done(result, tag);
+  }
+
+  failed(error: HoldfastError): void {
+    if (!this.#isSent) return;
+    this.#isSent = false;
+    this.maybeApplied ||= this.isWrite && error.outcome !== 'not_applied';
+    const flow = this.#flow;
+    const returns = flow !== undefined && this.#mayReturn(error, flow.isCongested);
+    const wait = returns ? flow.reacquire(this, error, this.#signal) : undefined;
+    if (wait !== undefined) return this.#sendAfter(wait);
+    flow?.complete(this, error);
+    this.#reject(error);
+  }
+
+  /** Returns the sink for the result. The object can then be used for another call. */
+  protected end(): CallSink<Result> | undefined {
+    const { sink } = this;
+    this.serial++;
+    this.sink = undefined;
+    return sink;
+  }
+
+  #reject(error: HoldfastError): void {
+    const tag = this.#tag;
+    this.end()?.failed(finalError(this, error, false), tag);
+  }
+
+  /** An `UPDATE` or `DELETE` that may have begun returns after any transient error, so that it does not stay half applied (ADR 0173). */
+  #mayReturn(error: HoldfastError, isCongested: boolean): boolean {
+    const { resend, maybeApplied } = this;
+    if (resend === 'batch' || (resend === 'change' && maybeApplied))
+      return error.retryable && error.outcome !== 'applied' && (!maybeApplied || this.idempotent);
+    if (resend === 'never' || maybeApplied) return false;
+    const isLate = error.code === 'HF_TIMEOUT' || error.code === 'HF_DEADLINE_EXCEEDED';
+    return isRefusal(error) || (resend === 'change' && isCongested && isLate);
+  }
+
+  #send(hasWaited: boolean): void {
+    this.#isSent = true;
+    try {
+      this.#sender.send(this, hasWaited);
+    } catch (cause) {
+      // A callback of the application has thrown. The transport may still report to this object, so it is not reused.
+      this.#isSent = false;
+      this.#flow?.release(this);
+      if (!hasWaited) throw cause;
+      this.sink?.failed(new HoldfastError('HF_INTERNAL', { outcome: 'unknown', cause }), this.#tag);
+    }
+  }
+
+  #sendAfter(wait: Promise<void>): void {
+    wait.then(
+      () => {
+        // It can be cancelled after it has got room, and before this runs.
+        const cancellation = this.#flow?.isClosed === true ? closedError() : this.#cancellation;
+        if (cancellation === undefined) return this.#send(true);
+        this.#isSent = true;
+        this.failed(cancellation);
+      },
+      (error: HoldfastError) => this.#reject(error),
+    );
+  }
+}

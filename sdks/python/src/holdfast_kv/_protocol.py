@@ -31,7 +31,7 @@ Lane: TypeAlias = Literal["reads", "writes", "requests", "large", "bulk", "start
 
 @dataclass
 class Request:
-    """One operation, which can take several attempts.
+    """What a call sends.
 
     Attributes:
         kind: Decides whether it is sent again after an unknown outcome. A `read` has no effect, a
@@ -77,13 +77,6 @@ class Request:
     keeps_digits: bool = False
     has_write_window: bool = False
     accepts: tuple[int, ...] = ()
-    # The state of its attempts.
-    maybe_applied: bool = False
-    since_revision: int | None = None
-    sent_ms: float = 0
-    before_revision: int = 0
-    after_revision: int = 0
-    expirations: int = 0
 
 
 @dataclass(frozen=True)
@@ -127,6 +120,12 @@ def idempotency_window(deadline_ms: int) -> str:
 
 def present(**members: Any) -> dict[str, Any]:
     return {name: value for name, value in members.items() if value is not None}
+
+
+def printable(name: str, text: str) -> str:
+    if not isinstance(text, str) or not re.fullmatch(r"[!-~]+", text):
+        raise bad_request(f"{name} must be printable ASCII without spaces, and not empty")
+    return text
 
 
 def segment(name: str) -> str:

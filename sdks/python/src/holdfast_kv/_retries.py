@@ -57,6 +57,11 @@ def is_rate_limit(error: HoldfastError) -> bool:
     return error.code == "HF_QUOTA_EXCEEDED" and error.retry_after_ms > 0
 
 
+def rank_failure(error: HoldfastError) -> tuple[bool, float]:
+    """Of the errors in a batch, the greatest one determines its pause."""
+    return is_refusal(error), error.retry_after_ms
+
+
 def final_outcome(kind: str, error: HoldfastError, maybe_applied: bool) -> Outcome:
     """The outcome of a call that ends with `error`, if an earlier attempt has `maybe_applied` it."""
     if kind == "read":
@@ -77,16 +82,16 @@ class WriteWindows:
         # A revision, and the monotonic time of the attempt that was executed at it.
         self._known = (0, 0.0)
 
-    def bound(self, request: Request) -> int:
+    def bound(self, after_revision: int, expirations: int) -> int:
         revision, at_ms = self._known
         elapsed_ms = min(now_ms() - at_ms, _EXTRAPOLATED_MS_MAX) if revision else 0
-        expected = max(request.after_revision, revision + int(elapsed_ms * REVISIONS_PER_MS))
+        expected = max(after_revision, revision + int(elapsed_ms * REVISIONS_PER_MS))
         # The first expiry usually means that there was no estimate, not that the path is slow.
-        window_ms: int = _WINDOW_MS * 2 ** min(max(0, request.expirations - 1), 6)
+        window_ms: int = _WINDOW_MS * 2 ** min(max(0, expirations - 1), 6)
         return (expected + window_ms * REVISIONS_PER_MS) // _WINDOW_STEP * _WINDOW_STEP
 
-    def executed(self, request: Request, revision: int) -> None:
+    def executed(self, revision: int, sent_ms: float, after_revision: int) -> None:
         if revision:
             # A retry may have waited for its window to begin, which says nothing about the path.
-            earliest_ms = now_ms() - (0 if request.after_revision else _ROUND_TRIP_MS_MAX)
-            self._known = (revision, max(request.sent_ms, earliest_ms))
+            earliest_ms = now_ms() - (0 if after_revision else _ROUND_TRIP_MS_MAX)
+            self._known = (revision, max(sent_ms, earliest_ms))

@@ -8,6 +8,8 @@ BATCH_COST = 16 * 1024
 WINDOW_MIN = 64 * 1024
 WINDOW_INITIAL = 256 * 1024
 WINDOW_MAX = 8 * 1024 * 1024
+# A lane with less than this in flight ignores the window.
+LANE_RESERVE = 16 * 1024
 # Twice that of the TypeScript client: a bulk call has one request in flight, so small ones slow it down.
 _TARGET_MS_MIN = 200
 

@@ -6,7 +6,6 @@ import secrets
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from functools import partial
 from typing import Any, Protocol, Self, TypeVar, Unpack
 
 from .. import _shapes as shapes
@@ -28,6 +27,7 @@ from .._options import (
 )
 from .._protocol import (
     Request,
+    Response,
     condition_headers,
     expiry_members,
     fence_members,
@@ -43,12 +43,12 @@ from .._protocol import (
     with_read_options,
 )
 from .._results import Counted, Patched, Swapped
-from .._retries import backoff_ms, final_outcome, is_refusal
+from .._retries import final_outcome, rank_failure
 from .._sql_types import encode_parameters
 from .._updates import Patch, encode_patch, encode_update
 from .._window import KEY_COST
 from .bulk import UNSENT, AsyncBulkCall, Entry
-from .flow import Ticket
+from .call import AsyncCall
 from .transport import AsyncTransport
 
 T = TypeVar("T")
@@ -286,60 +286,53 @@ class _Sender:
         request = Request("POST", "/v1/batch", "repeatable" if first.is_write else "read", first.shared)
         request.headers["content-type"] = "application/json"
         request.sends_repeated_since = request.has_write_window = first.is_write
-        request.body, request.keys = _encode(entries), len(entries)
-        ticket = self._transport.create_ticket(self._call.prepare(with_read_options(request)))
-        if first.is_write and not first.shared["has_own_key"]:
-            request.headers["holdfast-idempotency-window"] = idempotency_window(ticket.deadline_ms)
-        left, displaced = list(entries), list[_Operation]()
+        call = _BatchCall(
+            self._call.prepare(with_read_options(request)), entries, self._transport.deadline_ms
+        )
         try:
-            failure = await self._transport.flow.run(ticket, partial(self._repeat, ticket, left, displaced))
+            await self._transport.run(call)
         except HoldfastError as error:
+            left = call.left
             for entry in left:
                 entry.result = error
             if error.code not in _OF_THE_REQUEST:
                 raise
             if len(left) > 1 and error.outcome == "not_applied":
-                return [left[: len(left) // 2], left[len(left) // 2 :], displaced]
-            return [displaced]
-        if failure is not None:
-            raise failure
-        return [displaced]
-
-    async def _repeat(
-        self, ticket: Ticket, left: list[_Operation], displaced: list[_Operation]
-    ) -> HoldfastError | None:
-        """Removes from `left` the entries that need no further attempt. Returns the error of the others."""
-        transport, request, attempts = self._transport, ticket.request, 0
-        while True:
-            response = await transport.repeat(ticket, {"results": (shapes.OUTCOME,) * len(left)})
-            again, failures = [], []
-            for entry, row in zip(left, response.json["results"], strict=True):
-                entry.maybe_applied |= response.has_copy
-                if (failure := _settle(entry, row)) is None:
-                    continue
-                if failure.code == "HF_BATCH_TOO_LARGE" and not entry.is_write and entry is not left[0]:
-                    # The response had no room for the value. Each one has room for its first.
-                    displaced.append(entry)
-                elif failure.retryable:
-                    transport.note_failure(request, failure)
-                    again.append(entry)
-                    failures.append(failure)
-            worst = max(failures, key=lambda each: (is_refusal(each), each.retry_after_ms), default=None)
-            transport.flow.observe(ticket, worst)
-            if worst is None:
-                return None
-            if len(again) < len(left):
-                transport.flow.observe(ticket, None)
-            left[:] = again
-            delay_ms = worst.retry_after_ms + backoff_ms(attempts)
-            if not transport.flow.allows_retry(ticket, worst, delay_ms):
-                return worst
-            request.body, attempts = _encode(left), attempts + 1
-            await transport.closed.wait(delay_ms)
+                return [left[: len(left) // 2], left[len(left) // 2 :], call.displaced]
+            return [call.displaced]
+        if call.left:
+            raise max((entry.result for entry in call.left), key=rank_failure)
+        return [call.displaced]
 
 
-def _encode(entries: list[_Operation]) -> bytes:
-    return b'{"details":true,"operations":[%b]}' % b",".join(entry.text for entry in entries)
+class _BatchCall(AsyncCall):
+    """One request of a bulk call. Each attempt has the operations that are `left`."""
+
+    def __init__(self, request: Request, entries: list[_Operation], default_deadline_ms: int) -> None:
+        self.displaced: list[_Operation] = []
+        self._keep(request, entries)
+        super().__init__(request, self.shape, default_deadline_ms)
+        if entries[0].is_write and not entries[0].shared["has_own_key"]:
+            self.headers["holdfast-idempotency-window"] = idempotency_window(self.deadline_ms)
+
+    def take(self, response: Response) -> list[HoldfastError]:
+        again = []
+        for entry, row in zip(self.left, response.json["results"], strict=True):
+            entry.maybe_applied |= self.has_copy
+            if (failure := _settle(entry, row)) is None:
+                continue
+            if failure.code == "HF_BATCH_TOO_LARGE" and not entry.is_write and entry is not self.left[0]:
+                # The response had no room for the value. Each one has room for its first.
+                self.displaced.append(entry)
+            elif failure.retryable:
+                again.append(entry)
+        self._keep(self.request, again)
+        return [entry.result for entry in again]
+
+    def _keep(self, request: Request, entries: list[_Operation]) -> None:
+        self.left, self.shape = entries, {"results": (shapes.OUTCOME,) * len(entries)}
+        request.body = b'{"details":true,"operations":[%b]}' % b",".join(entry.text for entry in entries)
+        request.keys = len(entries)
 
 
 def _settle(entry: _Operation, row: dict[str, Any]) -> HoldfastError | None:

@@ -3,11 +3,9 @@
 import logging
 import math
 import re
-import secrets
 import ssl
 from collections.abc import AsyncGenerator, Callable, Iterator, Sequence
 from contextlib import contextmanager, suppress
-from dataclasses import replace
 from functools import partial
 from typing import TypeVar
 
@@ -31,16 +29,24 @@ from .._protocol import (
     Pool,
     Request,
     Response,
-    idempotency_window,
     network_error,
     parse_object,
     positive,
+    printable,
     response_error,
 )
-from .._retries import REVISIONS_PER_MS, WriteWindows, backoff_ms, final_outcome, may_retry, now_ms
+from .._retries import (
+    REVISIONS_PER_MS,
+    WriteWindows,
+    backoff_ms,
+    may_retry,
+    now_ms,
+    rank_failure,
+)
 from .._shapes import Shape, has_shape
+from .call import AsyncCall
 from .connections import AsyncConnections, AsyncSlots
-from .flow import AsyncFlowControl, Ticket
+from .flow import AsyncFlowControl
 
 T = TypeVar("T")
 
@@ -55,10 +61,6 @@ _CLOSING_MS_MAX = 5000
 # A gateway sends something on a watch every three seconds.
 _STREAM_SILENCE_MS = 7000
 _UNUSABLE_STATUSES = (502, 503, 504)
-# The requests that take room in the window.
-_ORDINARY_ROUTE = re.compile(
-    r"/v1/(batch|transactions|query|operations/.+|keyspaces/[^/]+/(keys|queues|rate-limits)(/.+)?(?<!:receive))"
-)
 
 
 def parse_gateways(urls: str | Sequence[str]) -> list[str]:
@@ -79,12 +81,6 @@ def parse_gateways(urls: str | Sequence[str]) -> list[str]:
             raise bad_request(f"the port of a gateway is 1 to 65535, not {url.port}")
         gateways.append(str(url).rstrip("/"))
     return gateways
-
-
-def _printable(name: str, text: str) -> str:
-    if not isinstance(text, str) or not re.fullmatch(r"[!-~]+", text):
-        raise bad_request(f"{name} must be printable ASCII without spaces, and not empty")
-    return text
 
 
 class _Session:
@@ -122,7 +118,7 @@ class AsyncTransport:
         self._gateways = gateways
         self._current = 0
         self._revision = 0
-        self._token = token if token is None or callable(token) else _printable("the token", token)
+        self._token = token if token is None or callable(token) else printable("the token", token)
         # Without HTTPS, an empty context saves loading certificates.
         create = partial(AsyncConnection, tls or ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT))
         if max_long_polls is None:
@@ -234,97 +230,77 @@ class AsyncTransport:
         return await self._session.unfinished.detach(run, give_back)
 
     async def send(self, request: Request, shape: Shape) -> Response:
+        """Makes a call of one request. A response that does not have the `shape` raises `HF_PROTOCOL`."""
+        return await self.run(AsyncCall(request, shape, self.deadline_ms))
+
+    async def run(self, call: AsyncCall) -> Response:
         """Waits for room, and repeats the request while that is safe and its deadline allows it.
 
-        A response that does not have the `shape` raises `HF_PROTOCOL`.
+        If only parts of it have failed in the end, this returns its last response.
         """
-        ticket = self.create_ticket(request)
-        flow = self._session.pools[request.pool].flow
+        pool = self._session.pools[call.request.pool]
+        repeat = partial(self._repeat, call, pool)
+        return await (repeat() if call.request.wait_ms else pool.flow.run(call, repeat))
 
-        async def send() -> Response:
-            response = await self.repeat(ticket, shape)
-            flow.observe(ticket, None)
-            return response
-
-        return await (send() if request.wait_ms else flow.run(ticket, send))
-
-    def create_ticket(self, request: Request) -> Ticket:
-        deadline_ms = positive("deadline_ms", request.options.get("deadline_ms", self.deadline_ms))
-        for name, value in request.headers.items():
-            if not (value.isascii() and value.isprintable()) or value != value.strip():
-                raise bad_request(f"{name} must be printable ASCII without outer spaces, not {value!r:.80}")
-        if request.wait_ms:
-            request.pool = "polls"
-        elif request.pool == "calls" and not _ORDINARY_ROUTE.fullmatch(request.path):
-            request.pool = "control"
-        elif isinstance(request.body, dict):
-            request.body = encode_json(request.body)
-            request.headers["content-type"] = "application/json"
-        return Ticket(request, deadline_ms)
-
-    async def repeat(self, ticket: Ticket, shape: Shape) -> Response:
-        """The attempts of a request that has room. Its caller tells the flow control about a success."""
-        request, deadline_ms = ticket.request, ticket.deadline_ms
-        pool = self._session.pools[request.pool]
-        headers = request.headers | _idempotency_headers(request, deadline_ms)
-        if request.since_revision is None:
-            request.since_revision = max(0, self._revision - _CLOCKS_APART_REVISIONS)
-        has_copy = False
-        failures = 0
+    async def _repeat(self, call: AsyncCall, pool: AsyncConnections) -> Response:
+        request, flow, retries = call.request, pool.flow, 0
+        call.since_revision = max(0, self._revision - _CLOCKS_APART_REVISIONS)
         while True:
+            response, parts = None, request.keys
             try:
-                response = await self._attempt(request, shape, pool, headers, deadline_ms, ticket.ends_ms)
-                return replace(response, has_copy=has_copy, began_ms=ticket.sent_ms)
-            except HoldfastError as error:
-                pool.flow.observe(ticket, error)
-                is_expired = error.code == "HF_WRITE_EXPIRED"
-                delay_ms = 0 if is_expired and not failures else error.retry_after_ms + backoff_ms(failures)
-                if not may_retry(request, error) or not pool.flow.allows_retry(ticket, error, delay_ms):
-                    error.outcome = final_outcome(request.kind, error, request.maybe_applied)
-                    raise
-                has_copy |= error.outcome != "not_applied"
-                self.note_failure(request, error)
-                logger.debug("retrying %s %s after %s", request.method, request.path, error)
-            failures += 1
+                response = await self._attempt(call, pool)
+                if not (failures := call.take(response)):
+                    flow.observe(call, None)
+                    return response
+            except HoldfastError as failure:
+                failures = [failure]
+            error = max(failures, key=rank_failure)
+            flow.observe(call, error)
+            if response is not None and len(failures) < parts:
+                flow.observe(call, None)
+            is_expired = error.code == "HF_WRITE_EXPIRED"
+            delay_ms = 0 if is_expired and not retries else error.retry_after_ms + backoff_ms(retries)
+            if not may_retry(request, error) or not flow.allows_retry(call, error, delay_ms):
+                if response is None:
+                    raise call.conclude(error)
+                return response
+            call.has_copy |= response is None and error.outcome != "not_applied"
+            for each in failures:
+                self._note_failure(call, each)
+            logger.debug("retrying %s %s after %s", request.method, request.path, error)
+            retries += 1
             # Closing ends the pause, except that of a release which it waits for.
             await (Flag() if self._is_closing else self.closed).wait(delay_ms)
 
-    def note_failure(self, request: Request, error: HoldfastError) -> None:
-        """Prepares a request for another attempt."""
+    def _note_failure(self, call: AsyncCall, error: HoldfastError) -> None:
+        """Prepares a call for another attempt."""
         if error.outcome != "not_applied":
-            request.maybe_applied = True
-            request.after_revision = max(request.after_revision, request.before_revision)
-        elif error.code == "HF_WRITE_EXPIRED" and request.before_revision:
+            call.maybe_applied = True
+            call.after_revision = max(call.after_revision, call.before_revision)
+        elif error.code == "HF_WRITE_EXPIRED" and call.before_revision:
             # All operations of a batch expire together.
-            request.expirations, request.before_revision = request.expirations + 1, 0
-            self._windows.executed(request, error.revision or 0)
+            call.expirations, call.before_revision = call.expirations + 1, 0
+            self._windows.executed(error.revision or 0, call.attempt_ms, call.after_revision)
 
-    def _attempt_headers(self, request: Request) -> dict[str, str]:
-        headers = self._authorization() | trace_headers()
-        if request.sends_repeated_since and request.maybe_applied:
+    def _attempt_headers(self, call: AsyncCall) -> dict[str, str]:
+        headers = call.headers | self._authorization() | trace_headers()
+        if call.request.sends_repeated_since and call.maybe_applied:
             # A keyspace that has been replaced since then has no record of the first attempt.
-            headers["holdfast-repeated-since"] = str(request.since_revision)
-        if request.has_write_window:
-            request.before_revision = self._windows.bound(request)
-            headers["holdfast-before-revision"] = str(request.before_revision)
-            if request.after_revision:
-                headers["holdfast-after-revision"] = str(request.after_revision)
+            headers["holdfast-repeated-since"] = str(call.since_revision)
+        if call.request.has_write_window:
+            call.before_revision = self._windows.bound(call.after_revision, call.expirations)
+            headers["holdfast-before-revision"] = str(call.before_revision)
+            if call.after_revision:
+                headers["holdfast-after-revision"] = str(call.after_revision)
         return headers
 
-    async def _attempt(
-        self,
-        request: Request,
-        shape: Shape,
-        pool: AsyncConnections,
-        headers: dict[str, str],
-        deadline_ms: int,
-        ends_ms: float,
-    ) -> Response:
-        sent_ms = request.sent_ms = now_ms()
-        left_ms = max(1, ends_ms - sent_ms)
+    async def _attempt(self, call: AsyncCall, pool: AsyncConnections) -> Response:
+        request, deadline_ms = call.request, call.deadline_ms
+        sent_ms = call.attempt_ms = now_ms()
+        left_ms = max(1, call.ends_ms - sent_ms)
         # The gateway gives up first, so that its response, which knows the outcome, arrives in time.
         gateway_ms = min(_GATEWAY_DEADLINE_MS_MAX, math.ceil(0.9 * min(deadline_ms, left_ms)))
-        headers = headers | self._attempt_headers(request) | {"holdfast-deadline-ms": str(gateway_ms)}
+        headers = self._attempt_headers(call) | {"holdfast-deadline-ms": str(gateway_ms)}
         body = request.body
         if isinstance(body, dict):
             # A request for a lock keeps its place only if it waits, so a retry waits too.
@@ -340,7 +316,7 @@ class AsyncTransport:
         try:
             if self.is_pipelining and pool.flow.in_flight > 1:  # async only
                 response = await pool.pipelines.send(request, sent)
-                sent = sent._replace(silence_ms=max(1, ends_ms - now_ms()))
+                sent = sent._replace(silence_ms=max(1, call.ends_ms - now_ms()))
             if response is None:
                 async with pool.borrow() as connection:
                     response = await connection.send(sent)
@@ -357,12 +333,14 @@ class AsyncTransport:
         else:
             members = parse_object(response.content, request.keeps_digits)
         is_result = response.is_success or response.status in request.accepts
-        if not is_result or members is None or not has_shape(members, {"revision?": int} | shape):
+        if not is_result or members is None or not has_shape(members, {"revision?": int} | call.shape):
             raise self._refusal(at, response)
         self._revision = max(self._revision, members.get("revision", 0))
-        result = Response(response.headers, response.content, members, sent_ms, status=response.status)
+        result = Response(
+            response.headers, response.content, members, sent_ms, call.has_copy, call.sent_ms, response.status
+        )
         if request.has_write_window and not result.replayed:
-            self._windows.executed(request, members.get("revision", 0))
+            self._windows.executed(members.get("revision", 0), sent_ms, call.after_revision)
         return result
 
     async def events(
@@ -402,7 +380,7 @@ class AsyncTransport:
             token = self._token() if callable(self._token) else self._token
         except Exception as error:
             raise HoldfastError("HF_UNAVAILABLE", "the token function has failed", retryable=True) from error
-        return {"authorization": f"Bearer {_printable('the token', token)}"}
+        return {"authorization": f"Bearer {printable('the token', token)}"}
 
     def _choose(self, request: Request) -> int:
         if self._is_closed or (self._is_closing and request.pool not in ("releases", "settlements")):
@@ -418,12 +396,3 @@ class AsyncTransport:
         # Concurrent requests fail together, and must not skip the next gateway too.
         if self._current == at:
             self._current = (at + 1) % len(self._gateways)
-
-
-def _idempotency_headers(request: Request, deadline_ms: int) -> dict[str, str]:
-    if request.kind != "recorded" and not request.recognizes_copies:
-        return {}
-    if "idempotency_key" in request.options:
-        return {"idempotency-key": _printable("idempotency_key", request.options["idempotency_key"])}
-    window = "call" if request.is_change else idempotency_window(deadline_ms)
-    return {"idempotency-key": secrets.token_hex(16), "holdfast-idempotency-window": window}

@@ -5,6 +5,7 @@ import type { AuditOrigin } from '@holdfast/audit';
 import type { Client, GatewayClient } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
 import type { TlsIdentity, TlsOptions } from '@holdfast/client/node';
+import { decodeFile, EncodingError } from '@holdfast/io';
 import type { Command } from 'commander';
 import { homeDirectory } from './home-directory.ts';
 import { UsageError, wholeNumber } from './usage-error.ts';
@@ -193,8 +194,9 @@ function parseProfile(name: string | undefined, environment: Environment): Profi
   const wanted = name ?? set(environment['HOLDFAST_PROFILE']);
   let content: { readonly profiles?: Readonly<Record<string, Profile>> };
   try {
-    content = JSON.parse(readFileSync(path, 'utf8')) as typeof content;
+    content = JSON.parse(decodeFile(readFileSync(path), path)) as typeof content;
   } catch (error) {
+    if (error instanceof EncodingError) throw new UsageError(error.message);
     const isMissing = (error as NodeJS.ErrnoException).code === 'ENOENT';
     if (isMissing && wanted === undefined) return {};
     if (isMissing) throw new UsageError(`there is no profile ${wanted}, because ${path} does not exist`);
@@ -208,7 +210,7 @@ function parseProfile(name: string | undefined, environment: Environment): Profi
 
 function readText(path: string): string {
   try {
-    return readFileSync(path, 'utf8').trim();
+    return decodeFile(readFileSync(path), path).trim();
   } catch (error) {
     throw new UsageError(error instanceof Error ? error.message : String(error));
   }

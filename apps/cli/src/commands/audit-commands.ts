@@ -1,5 +1,4 @@
 import { createReadStream } from 'node:fs';
-import { createInterface } from 'node:readline';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   AUDIT_OUTCOMES,
@@ -12,6 +11,8 @@ import {
   DATA_ACCESS_LEVELS,
   toOtlpLogs,
 } from '@holdfast/audit';
+import { splitLines } from '@holdfast/import';
+import { decodeFileChunks, EncodingError } from '@holdfast/io';
 import { StrictParser } from '@holdfast/json';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
@@ -257,7 +258,7 @@ async function verify(options: VerifyOptions, output: Output): Promise<void> {
 async function* readExport(file: string): AsyncGenerator<AuditRecord> {
   let lines = 0;
   try {
-    for await (const line of createInterface({ input: createReadStream(file), crlfDelay: Infinity })) {
+    for await (const line of splitLines(decodeFileChunks(createReadStream(file), file))) {
       lines++;
       const record = JSON.parse(line) as Partial<AuditRecord> | null;
       if (!Number.isSafeInteger(record?.sequence)) throw new Error('not an audit record');
@@ -266,7 +267,7 @@ async function* readExport(file: string): AsyncGenerator<AuditRecord> {
       yield record as AuditRecord;
     }
   } catch (error) {
-    if (error instanceof ClusterError) throw error;
+    if (error instanceof ClusterError || error instanceof EncodingError) throw error;
     const place = lines === 0 ? file : `${file}, line ${lines}`;
     throw new UsageError(`${place}: ${error instanceof Error ? error.message : String(error)}`);
   }

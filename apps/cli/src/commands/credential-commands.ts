@@ -2,6 +2,7 @@ import { X509Certificate } from 'node:crypto';
 import { readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Grant, KEY_BYTES_MAX, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/client';
+import { decodeFile } from '@holdfast/io';
 import { parseCertificates } from '@holdfast/service/certificates';
 import { Argument, type Command } from 'commander';
 import { columns } from '../columns.ts';
@@ -174,7 +175,7 @@ function readCertificates(path: string): readonly X509Certificate[] {
       ({ cert }) => new X509Certificate(cert),
     );
   }
-  const certificates = parseCertificates(readFileSync(path, 'utf8'));
+  const certificates = parseCertificates(decodeFile(readFileSync(path), path));
   if (certificates.length === 0) throw new UsageError(`${path} has no certificate in PEM`);
   return certificates;
 }

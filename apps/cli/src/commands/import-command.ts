@@ -26,6 +26,7 @@ import { addDenoKvCommand } from './deno-kv-command.ts';
 interface ImportOptions extends ConnectionOptions, Omit<SourceOptions, 'format'> {
   readonly keyspace: string;
   readonly format?: ImportFormat;
+  readonly encoding?: string;
   readonly rate?: number;
   readonly report?: string;
   readonly dryRun?: boolean;
@@ -70,7 +71,7 @@ export function addImportCommand(command: Command, output: Output): void {
     )
     .option(
       '--encoding <name>',
-      'CSV: such as windows-1252; by default UTF-8, or UTF-16 with a byte order mark',
+      'such as windows-1252; by default UTF-8, or UTF-16 with a byte order mark',
       nonEmpty,
     )
     .addOption(
@@ -119,7 +120,7 @@ async function importFiles(files: readonly string[], options: ImportOptions, out
     throw new UsageError('standard input and pipes cannot be resumed, and neither can several files');
   checkSourceOptions({ ...options, format });
   if (report !== undefined && !resume && existsSync(report)) throw new UsageError(`${report} exists`);
-  using input = new ImportInput(paths);
+  using input = new ImportInput(paths, options.encoding);
   await using store = await ClientStore.open({ deadlineMs: IMPORT_DEADLINE_MS, ...options });
   const described = await store.describe(keyspace, resume);
   checkImportTarget(described, output);

@@ -1,6 +1,7 @@
 import { createReadStream } from 'node:fs';
 import { randomUUID } from 'node:crypto';
 import { readRevisionAt, VALUE_BYTES_MAX } from '@holdfast/client';
+import { decodeFile } from '@holdfast/io';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
 import { connectionOptions, type ConnectionOptions } from '../connection.ts';
@@ -9,7 +10,7 @@ import type { Output } from '../output.ts';
 import { jsonRow, valueLine } from '../rows/json-row.ts';
 import { ClientStore } from '../store/client-store.ts';
 import { READ_LEVELS, SCAN_LEVELS, type ReadLevel } from '../store/store.ts';
-import { standardInput } from '../standard-input.ts';
+import { STANDARD_INPUT, standardInput } from '../standard-input.ts';
 import { nonEmpty, duration, UsageError, wholeNumber } from '../usage-error.ts';
 
 interface KeyOptions extends ConnectionOptions {
@@ -99,11 +100,11 @@ export function addKeyCommands(program: Command, output: Output): void {
         patch: string | undefined,
         options: WriteOptions & { readonly create?: boolean; readonly ttl?: number },
       ) => {
-        const bytes = patch === undefined ? await readValue(standardInput()) : Buffer.from(patch);
-        if (!/^\s*[[{]/.test(bytes.toString()))
+        const text = patch ?? decodeFile(await readValue(standardInput()), STANDARD_INPUT);
+        if (!/^\s*[[{]/.test(text))
           throw new UsageError('a patch is a JSON object or array: use put to replace a document');
         await using store = await ClientStore.open(options);
-        const value = await store.patch(options.keyspace, Buffer.from(key), bytes, {
+        const value = await store.patch(options.keyspace, Buffer.from(key), Buffer.from(text), {
           ...options,
           ttlMs: options.ttl,
         });

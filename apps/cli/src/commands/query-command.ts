@@ -11,7 +11,7 @@ import {
   sumOfChanges,
 } from '@holdfast/client';
 import { type Format, FORMATS } from '@holdfast/import';
-import { asError, assert } from '@holdfast/io';
+import { asError, assert, decodeFile } from '@holdfast/io';
 import { applyDefinition, isKeyspaceStatement, parseKeyspaceStatement } from '@holdfast/migrate';
 import { type Command, Option } from 'commander';
 import { describeRow } from '@holdfast/query';
@@ -40,6 +40,7 @@ interface QueryOptions extends ConnectionOptions, ReadOptions {
   readonly format?: Format;
   readonly atomic: boolean;
   readonly cursor?: string;
+  readonly encoding?: string;
 }
 
 /** Size of one write of formatted rows, in characters. */
@@ -51,7 +52,7 @@ const VALIDATION_POLL_MS = 200;
 /** @throws HoldfastError `HF_QUERY_INVALID`, also for a file that cannot be read */
 function readKeyspaceStatement(text: string): NonNullable<ReturnType<typeof parseKeyspaceStatement>> {
   try {
-    const statement = parseKeyspaceStatement(text, (path) => readFileSync(path, 'utf8'));
+    const statement = parseKeyspaceStatement(text, (path) => decodeFile(readFileSync(path), path));
     assert(statement !== undefined, 'the text begins like a statement on a keyspace');
     return statement;
   } catch (cause) {
@@ -68,6 +69,11 @@ export function addQueryCommand(program: Command, output: Output): void {
     .option('--idempotency-key <key>', 'change each row once, however often this is sent', nonEmpty)
     .option('--no-atomic', 'change the rows in batches, each of which is a transaction')
     .option('--cursor <cursor>', 'continue a change in batches that has stopped', nonEmpty)
+    .option(
+      '--encoding <name>',
+      'of a script, such as windows-1252; by default UTF-8, or UTF-16 with a byte order mark',
+      nonEmpty,
+    )
     .addOption(
       new Option('--format <format>', 'write the rows for other programs, not as a table')
         .choices(FORMATS)
@@ -82,12 +88,17 @@ export function addQueryCommand(program: Command, output: Output): void {
           throw new UsageError(`${name} belongs to one statement: give that as an argument`);
       await using client = await openClient(options);
       const runner = new StatementPrinter(client, options, output);
-      if (text === undefined) await prompt(client, runner, output);
+      if (text === undefined) await prompt(client, runner, output, options.encoding);
       else await runner.runArgument(text, parameters.map(toJson));
     });
 }
 
-async function prompt(client: Client, runner: StatementPrinter, output: Output): Promise<void> {
+async function prompt(
+  client: Client,
+  runner: StatementPrinter,
+  output: Output,
+  encoding: string | undefined,
+): Promise<void> {
   const isTerminal = process.stdin.isTTY && process.stderr.isTTY;
   let keyspaces: readonly string[] = [];
   // In the background: the prompt also works if the names cannot be listed.
@@ -98,6 +109,7 @@ async function prompt(client: Client, runner: StatementPrinter, output: Output):
     );
   using reader = new StatementReader({
     input: standardInput(),
+    encoding,
     output: process.stderr,
     isTerminal,
     historyFile: resolveHistoryFile(process.env),

@@ -6,11 +6,12 @@ import {
   type MessageChange,
   type MessageState,
 } from '@holdfast/client';
+import { decodeFile } from '@holdfast/io';
 import { type Command, Option } from 'commander';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';
 import type { Output } from '../output.ts';
-import { standardInput } from '../standard-input.ts';
+import { STANDARD_INPUT, standardInput } from '../standard-input.ts';
 import { duration, nonEmpty, UsageError, wholeNumber } from '../usage-error.ts';
 import { readValue } from './key-commands.ts';
 
@@ -71,8 +72,7 @@ export function addQueueCommands(program: Command, output: Output): void {
     .action(async (name: string, given: string | undefined, options: EnqueueOptions) => {
       const { keyspace, priority, group, deduplicationId, maxAttempts } = options;
       const { delay: delayMs, deduplicationWindow: deduplicationMs, backoff: backoffMs } = options;
-      const body =
-        given ?? new TextDecoder('utf-8', { fatal: true }).decode(await readValue(standardInput()));
+      const body = given ?? decodeFile(await readValue(standardInput()), STANDARD_INPUT);
       const message = {
         body,
         delayMs,

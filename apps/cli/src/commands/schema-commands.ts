@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { text } from 'node:stream/consumers';
+import { buffer } from 'node:stream/consumers';
 import { setTimeout as sleep } from 'node:timers/promises';
 import {
   afterChange,
@@ -8,6 +8,7 @@ import {
   type SchemaInfo,
   type Schemas,
 } from '@holdfast/client';
+import { decodeFile } from '@holdfast/io';
 import { parseVerbatimJson } from '@holdfast/json';
 import { type Command, Option } from 'commander';
 import { ClusterError, EXIT } from '../cluster-error.ts';
@@ -16,6 +17,7 @@ import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
 import { toPydantic } from '../schema/pydantic-models.ts';
 import { toTypeScript } from '../schema/typescript-types.ts';
+import { STANDARD_INPUT, standardInput } from '../standard-input.ts';
 import { duration, UsageError } from '../usage-error.ts';
 
 interface WaitOptions extends ConnectionOptions {
@@ -97,12 +99,10 @@ export function addSchemaCommands(program: Command, output: Output): void {
 }
 
 async function readSchema(file: string): Promise<string> {
-  try {
-    // Editors on Windows begin a file with a byte order mark.
-    return (file === '-' ? await text(process.stdin) : await readFile(file, 'utf8')).replace(/^\uFEFF/, '');
-  } catch (error) {
+  const bytes = await (file === '-' ? buffer(standardInput()) : readFile(file)).catch((error: unknown) => {
     throw new UsageError(`${file} cannot be read: ${(error as Error).message}`);
-  }
+  });
+  return decodeFile(bytes, file === '-' ? STANDARD_INPUT : file);
 }
 
 async function describe(schemas: Schemas, keyspace: string): Promise<SchemaInfo> {

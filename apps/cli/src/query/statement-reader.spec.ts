@@ -17,7 +17,7 @@ function toText({ statements }: TypedStatement): string {
 }
 
 async function read(text: string | Buffer, format = toText): Promise<readonly string[]> {
-  const input = Readable.from([text]);
+  const input = Readable.from([Buffer.from(text)]);
   using reader = new StatementReader({
     input,
     output: new PassThrough(),
@@ -51,8 +51,11 @@ describe('statements of a file', () => {
     expect(await read(script, listPlaces)).toEqual(['3:1', '3:4', '4:5,4:12,6:5,6:8', '6:16,7:1']);
   });
 
-  it('must be valid UTF-8', async () => {
-    await expect(read(Buffer.from("SELECT 'Z\u00fcrich';", 'latin1'))).rejects.toThrow('not valid UTF-8');
+  it('is UTF-8, or UTF-16 with a byte order mark', async () => {
+    expect(await read(Buffer.from("\uFEFFa 'ü'; b;\r\n", 'utf16le'))).toEqual(["a 'ü';", 'b;']);
+    await expect(read(Buffer.from("a;\nSELECT 'Z\u00fcrich';", 'latin1'))).rejects.toThrow(
+      /^standard input: line 2 is not valid UTF-8; .*--encoding/,
+    );
   });
 });
 

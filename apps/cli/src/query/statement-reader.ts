@@ -1,10 +1,11 @@
-import { isUtf8 } from 'node:buffer';
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
-import { PassThrough } from 'node:stream';
+import { PassThrough, type Readable } from 'node:stream';
+import { decodeFileChunks } from '@holdfast/io';
 import { isOpenTransaction, type Position, type ScriptStatement, splitScript } from '@holdfast/query/script';
 import { homeDirectory } from '../home-directory.ts';
+import { STANDARD_INPUT } from '../standard-input.ts';
 import { UsageError } from '../usage-error.ts';
 import { complete } from './completion.ts';
 import { PROMPT_HELP } from './prompt-help.ts';
@@ -15,7 +16,9 @@ const HISTORY_LINES = 1000;
 const HELP = /^\s*(?:help|\?|\\[h?])\s*;?\s*$/i;
 
 export interface ReaderOptions {
-  readonly input: NodeJS.ReadableStream;
+  readonly input: Readable;
+  /** Of a file. */
+  readonly encoding?: string | undefined;
   /** The stream for the prompt. */
   readonly output: NodeJS.WritableStream;
   readonly isTerminal: boolean;
@@ -50,9 +53,11 @@ export class StatementReader implements Disposable {
   #begun: ScriptStatement[] = [];
   #running: AbortController | undefined;
 
-  constructor({ input, output, isTerminal, historyFile, keyspaces = () => [] }: ReaderOptions) {
+  constructor({ input, encoding, output, isTerminal, historyFile, keyspaces = () => [] }: ReaderOptions) {
     if (!isTerminal) {
-      this.#readFile(input).catch((error: unknown) => this.#statements.write(error));
+      this.#readFile(decodeFileChunks(input, STANDARD_INPUT, { encoding })).catch((error: unknown) =>
+        this.#statements.write(error),
+      );
       return;
     }
     const history = readHistory(historyFile);
@@ -79,7 +84,7 @@ export class StatementReader implements Disposable {
     this.#lines.on('SIGINT', () => this.#interrupt());
   }
 
-  /** @throws UsageError when a file is not valid UTF-8, after the statements before that place */
+  /** @throws EncodingError when a file has invalid bytes, after the statements before that place */
   async *statements(): AsyncGenerator<TypedStatement, void, undefined> {
     this.#prompt();
     for await (const statements of this.#statements as AsyncIterable<readonly ScriptStatement[] | Error>) {
@@ -97,22 +102,18 @@ export class StatementReader implements Disposable {
   }
 
   /** Not by `readline`, which replaces invalid bytes and carriage returns, also inside strings. */
-  async #readFile(input: NodeJS.ReadableStream): Promise<void> {
-    let rest = Buffer.alloc(0);
-    const take = (bytes: Buffer): void => {
-      if (!isUtf8(bytes)) throw new UsageError('the input is not valid UTF-8');
-      // A byte order mark has no column.
-      this.#take(this.#line === 1 ? bytes.toString().replace(/^\uFEFF/, '') : bytes.toString());
-    };
-    for await (const chunk of input) {
-      rest = Buffer.concat([rest, Buffer.from(chunk)]);
-      for (let end = rest.indexOf('\n'); end >= 0; end = rest.indexOf('\n')) {
-        take(rest.subarray(0, end));
+  async #readFile(texts: AsyncIterable<string>): Promise<void> {
+    let rest = '';
+    for await (const text of texts) {
+      const lines = text.split('\n');
+      lines[0] = rest + lines[0];
+      rest = lines.pop() ?? '';
+      for (const line of lines) {
+        this.#take(line);
         if (!this.#statements.writable) return;
-        rest = rest.subarray(end + 1);
       }
     }
-    if (rest.length > 0) take(rest);
+    if (rest !== '') this.#take(rest);
     this.#end();
   }
 

@@ -69,7 +69,8 @@ export class DocumentWriter implements Disposable {
       this.#write(`${columns.map((name) => formatCell(members?.get(name))).join() || '""'}\n`);
     };
     if (this.#folder !== undefined)
-      for await (const line of splitLines(createReadStream(join(this.#folder, 'rows')))) writeRow(line);
+      for await (const line of splitLines(createReadStream(join(this.#folder, 'rows'), 'utf8')))
+        writeRow(line);
     for (const line of this.#waiting.split('\n').slice(0, -1)) writeRow(line);
   }
 

@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import { chooseColumns, type Format, FORMATS, readCsvRecords, readJsonRecords } from '@holdfast/import';
+import { decodeFileChunks } from '@holdfast/io';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { expect, it } from 'vitest';
 import type { Row } from '../store/store.ts';
@@ -17,11 +18,12 @@ async function read(
   const chunks = Array.from({ length: Math.ceil(bytes.length / chunkBytes) }, (_, i) =>
     bytes.subarray(i * chunkBytes, (i + 1) * chunkBytes),
   );
+  const open = (): AsyncIterable<string> => decodeFileChunks(Readable.from(chunks), 'input');
   const records = [];
-  const [options, input] = [{ key: key.split(','), strings }, Readable.from(chunks)];
+  const [options, input] = [{ key: key.split(','), strings }, open()];
   const documents =
     format === 'csv'
-      ? readCsvRecords(input, await chooseColumns(Readable.from(chunks), options), options)
+      ? readCsvRecords(input, await chooseColumns(open(), options), options)
       : readJsonRecords(input);
   for await (const one of toRows(documents, { fields: options.key })) records.push(one);
   return records.map(
@@ -205,8 +207,12 @@ it('writes a row of CSV that is longer than an import takes', async () => {
   expect((await write('csv', [`{"a":"${LONG}"}`])).length).toBe(LONG.length + 3);
 });
 
-it('refuses an object of several lines, whose inner objects would become rows', async () => {
-  await expect(read('json', '{\n"id":1,\n"a":[\n{"id":2}\n]\n}', { key: 'id' })).rejects.toThrow(
-    'line 1: the object continues in the next line',
-  );
+it.each([1, 65_536])('reads objects of several lines in chunks of %i bytes', async (size) => {
+  const [first, second] = ['{\r\n\t"id": 1,\n"a": [\n{"id":2}\n], "s": "}{\\""\n}', '{"id":3}'];
+  expect(await read('json', `\n${first}\n${second}\n`, { key: 'id' }, size)).toEqual([
+    `2 1 ${first}`,
+    `8 3 ${second}`,
+  ]);
+  await expect(read('json', `${first}\n{\n`)).rejects.toThrow('line 7: the file ends inside the object');
+  await expect(read('json', `${first},`)).rejects.toThrow('line 6: there is text between the objects');
 });

@@ -2,6 +2,7 @@
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { basename, dirname, join } from 'node:path';
 import type { JsonRecord, Unreadable } from '@holdfast/import';
+import { decodeFile } from '@holdfast/io';
 import { parseJson } from '@holdfast/json';
 import { findRowKey, type KeyAttribute } from '@holdfast/schema';
 import { UsageError } from '../usage-error.ts';
@@ -33,7 +34,7 @@ export function listExportFiles(directory: string): readonly string[] {
 }
 
 function readManifest(path: string): readonly string[] {
-  const lines = readFileSync(path, 'utf8')
+  const lines = decodeFile(readFileSync(path), path)
     .split('\n')
     .filter((line) => line.trim() !== '');
   try {

@@ -1,5 +1,5 @@
 /** The output of `etcdctl get --prefix '' -w json`: `{"header": …, "kvs": [{"key": base64, "value": base64, …}, …], "count": n}`. */
-import { splitArray, type Unreadable, validUtf8 } from '@holdfast/import';
+import { prepend, splitArray, type Unreadable } from '@holdfast/import';
 import { findJsonProblem } from '@holdfast/json';
 import { UsageError } from '../usage-error.ts';
 import type { Numbered } from './import-rows.ts';
@@ -7,7 +7,7 @@ import { decodeBase64, decodeText, RowError } from './json-row.ts';
 
 /** The header has four numbers. In characters. */
 const HEAD_CHARS = 4096;
-const HEAD = /^\uFEFF?\s*\{\s*"header"\s*:\s*\{[^{}]*\}\s*(?:,\s*"kvs"\s*:\s*(?=\[)|(?<end>\})\s*$)/;
+const HEAD = /^\s*\{\s*"header"\s*:\s*\{[^{}]*\}\s*(?:,\s*"kvs"\s*:\s*(?=\[)|(?<end>\})\s*$)/;
 const NOT_A_DUMP = 'this is not the output of etcdctl get with -w json';
 
 /**
@@ -16,25 +16,19 @@ const NOT_A_DUMP = 'this is not the output of etcdctl get with -w json';
  * @throws UsageError when the input is no dump, or only a part of one
  */
 export async function* readEtcdDump(
-  input: AsyncIterable<Uint8Array>,
+  chunks: AsyncGenerator<string>,
   onLeased: () => void,
 ): AsyncGenerator<Numbered | Unreadable> {
-  const chunks = validUtf8(input);
-  let head = Buffer.alloc(0);
-  for (let next; head.length < HEAD_CHARS && (next = await chunks.next()).done !== true;)
-    head = Buffer.concat([head, next.value]);
-  const found = HEAD.exec(head.toString('utf8', 0, HEAD_CHARS));
+  let head = '';
+  for (let next; head.length < HEAD_CHARS && (next = await chunks.next()).done !== true;) head += next.value;
+  const found = HEAD.exec(head.slice(0, HEAD_CHARS));
   if (found === null) throw new UsageError(NOT_A_DUMP);
   if (found.groups?.['end'] !== undefined) return;
-  async function* rest(start: number): AsyncGenerator<Uint8Array> {
-    yield head.subarray(start);
-    yield* chunks;
-  }
   let [line, tail] = [0, ''];
   const keepTail = (char: string): void => {
     if ((tail += char).length > HEAD_CHARS) throw new UsageError(NOT_A_DUMP);
   };
-  for await (const record of splitArray(rest(Buffer.byteLength(found[0])), keepTail)) {
+  for await (const record of splitArray(prepend(head.slice(found[0].length), chunks), keepTail)) {
     line++;
     const row = 'reason' in record ? { ...record, line } : toRow(record.text, line);
     if (row === undefined) onLeased();

@@ -1,6 +1,7 @@
 import { closeSync, createReadStream, openSync, readSync, statSync } from 'node:fs';
 import { Readable } from 'node:stream';
 import type { Format } from '@holdfast/import';
+import { decodeFileChunks } from '@holdfast/io';
 import { UsageError } from '../usage-error.ts';
 import { formatHead, readEntries } from './row-format.ts';
 
@@ -52,7 +53,7 @@ async function tailOfCsv(path: string): Promise<ExportTail> {
 }
 
 async function* readKeys(format: Format, text: Buffer): AsyncGenerator<Buffer> {
-  for await (const row of readEntries(format, Readable.from([text]))) {
+  for await (const row of readEntries(format, decodeFileChunks(Readable.from([text]), 'the export'))) {
     if ('reason' in row) throw new UsageError(`one of the last lines is no row: ${row.reason}`);
     yield row.entry.key;
   }

@@ -1,32 +1,36 @@
 import { createReadStream, createWriteStream, mkdtempSync, rmSync, statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { Readable } from 'node:stream';
+import type { Readable } from 'node:stream';
 import { pipeline } from 'node:stream/promises';
 import { createGunzip, type Gunzip } from 'node:zlib';
-import { standardInput } from '../standard-input.ts';
+import { decodeFileChunks } from '@holdfast/io';
+import { STANDARD_INPUT, standardInput } from '../standard-input.ts';
 import { UsageError } from '../usage-error.ts';
 
 export const STANDARD_STREAM = '-';
 /** Names of open descriptors. Even if one stands for a regular file, no progress can be stored beside it. */
 const DESCRIPTOR_PATH = /^\/(?:dev\/std(?:in|out|err)|(?:dev|proc\/\w+)\/fd\/\d+)$/;
 const GZIP_MAGIC = Buffer.of(0x1f, 0x8b);
-const LINE_FEED = 0x0a;
 
 export function isRegularFile(path: string): boolean {
   return path !== STANDARD_STREAM && statSync(path).isFile() && !DESCRIPTOR_PATH.test(path);
 }
 
-/** The bytes of an import: files of lines one after the other, or a stream. Each is decompressed if it begins like gzip. */
+/** The text of an import: files of lines one after the other, or a stream. Each is decompressed if it begins like gzip. */
 export class ImportInput implements Disposable {
   /** Of the current pass, before decompression. */
   bytesRead = 0;
   #paths: readonly string[];
+  readonly #names: readonly string[];
+  readonly #encoding: string | undefined;
   #source: Readable | undefined;
   #folder: string | undefined;
 
-  constructor(paths: readonly string[]) {
+  constructor(paths: readonly string[], encoding?: string) {
     this.#paths = paths;
+    this.#names = paths.map((path) => (path === STANDARD_STREAM ? STANDARD_INPUT : path));
+    this.#encoding = encoding;
   }
 
   /** Whether it can be read more than once. */
@@ -48,27 +52,21 @@ export class ImportInput implements Disposable {
     this.#paths = [copy];
   }
 
-  /** Begins a pass. The stream fails with a UsageError if compressed data are damaged. */
-  open(): Readable {
+  /** Begins a pass. @throws UsageError if compressed data are damaged, EncodingError */
+  async *open(): AsyncGenerator<string> {
     this.bytesRead = 0;
-    return Readable.from(this.#readAll());
+    let last = '\n';
+    for (const [i, path] of this.#paths.entries()) {
+      // The last line of a file can lack its end.
+      if (!last.endsWith('\n')) yield (last = '\n');
+      const bytes = decompress(this.#read(path), this.#names[i]);
+      for await (last of decodeFileChunks(bytes, this.#names[i], { encoding: this.#encoding })) yield last;
+    }
   }
 
   [Symbol.dispose](): void {
     this.#source?.destroy();
     if (this.#folder !== undefined) rmSync(this.#folder, { recursive: true, force: true });
-  }
-
-  async *#readAll(): AsyncGenerator<Uint8Array> {
-    let last: number | undefined;
-    for (const path of this.#paths) {
-      // The last line of a file can lack its end.
-      if (last !== undefined && last !== LINE_FEED) yield Uint8Array.of((last = LINE_FEED));
-      for await (const chunk of decompress(this.#read(path), path)) {
-        last = chunk.at(-1) ?? last;
-        yield chunk;
-      }
-    }
   }
 
   async *#read(path: string): AsyncGenerator<Buffer> {

@@ -10,7 +10,6 @@ import {
   readJsonRecords,
   refuseExtendedJson,
   type Unreadable,
-  validUtf8,
 } from '@holdfast/import';
 import type { Schema } from '@holdfast/schema';
 import { UsageError } from '../usage-error.ts';
@@ -28,7 +27,7 @@ export type ImportFormat = (typeof IMPORT_FORMATS)[number];
 const MONGODB_ADVICE = 'Convert it with --format mongodb, or store it unchanged with --format ndjson';
 
 /** The options that turn the records of a file into rows. */
-export interface SourceOptions extends Pick<CsvOptions, 'delimiter' | 'encoding' | 'decimal'> {
+export interface SourceOptions extends Pick<CsvOptions, 'delimiter' | 'decimal'> {
   readonly format: ImportFormat;
   /** The format was named, and not derived from the name of the file. */
   readonly isFormatGiven?: boolean;
@@ -49,7 +48,7 @@ export function checkSourceOptions(options: SourceOptions): void {
   if (hasDocuments && format === 'etcd') throw new UsageError('a dump of etcd has its own keys');
   if (format === 'dynamodb' && (generateKeys === true || (key?.length ?? 0) > 2))
     throw new UsageError('the key of an item is its partition key, and possibly its sort key');
-  const ofDialect = (['delimiter', 'encoding'] as const).find((name) => options[name] !== undefined);
+  const ofDialect = (['delimiter'] as const).find((name) => options[name] !== undefined);
   if (ofDialect !== undefined && format !== 'csv')
     throw new UsageError(`--${ofDialect} applies to --format csv`);
   const ofCsv = (['decimal', 'strings', 'type', 'null'] as const).find((name) => options[name] !== undefined);
@@ -129,17 +128,17 @@ export class ImportSource {
         throw new UsageError(
           'the keyspace is not a table of DynamoDB: create the table, or name its key attributes with --key',
         );
-      return readItems(readJsonRecords(validUtf8(input)), key);
+      return readItems(readJsonRecords(input), key);
     }
     const rule: KeyRule | undefined = generateKeys === true ? { prefix: keyPrefix } : key && { fields: key };
     if (format === 'mongodb') {
-      const plain = fromExtendedJson(readJsonRecords(validUtf8(input)), () => (this.hasDates = true));
+      const plain = fromExtendedJson(readJsonRecords(input), () => (this.hasDates = true));
       return toRows(plain, rule ?? { fields: ['_id'] });
     }
     if (rule === undefined) return readEntries(format, input, this.#options);
     const { columns } = this;
     if (columns) return toRows(readCsvRecords(input, columns, toCsvOptions(this.#options)), rule);
-    const records = readJsonRecords(validUtf8(input));
+    const records = readJsonRecords(input);
     return toRows(isFormatGiven === true ? records : refuseExtendedJson(records, MONGODB_ADVICE), rule);
   }
 }
@@ -150,8 +149,7 @@ function toCsvOptions({
   strings,
   null: nullMarker,
   delimiter,
-  encoding,
   decimal,
 }: SourceOptions): CsvOptions {
-  return { key, types: type, strings, nullMarker, delimiter, encoding, decimal };
+  return { key, types: type, strings, nullMarker, delimiter, decimal };
 }

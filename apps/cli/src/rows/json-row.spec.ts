@@ -1,5 +1,6 @@
 import { Readable } from 'node:stream';
 import type { Format } from '@holdfast/import';
+import { decodeFileChunks } from '@holdfast/io';
 import { scaled } from '@holdfast/io/test-scale';
 import { parseVerbatimJson } from '@holdfast/json';
 import * as fc from 'fast-check';
@@ -41,7 +42,10 @@ function sameValue(a: Buffer, b: Buffer, contentType: string): boolean {
 
 async function through(format: Format, text: string, encoding: BufferEncoding = 'utf8') {
   const entries = [];
-  for await (const row of readEntries(format, Readable.from([Buffer.from(text, encoding)])))
+  for await (const row of readEntries(
+    format,
+    decodeFileChunks(Readable.from([Buffer.from(text, encoding)]), 'input'),
+  ))
     entries.push('entry' in row ? row.entry : expect.unreachable(row.reason));
   return entries;
 }

@@ -1,12 +1,4 @@
-import type { Readable } from 'node:stream';
-import {
-  type CsvDialect,
-  type Format,
-  parseCsv,
-  readJsonRecords,
-  type Unreadable,
-  validUtf8,
-} from '@holdfast/import';
+import { type CsvDialect, type Format, parseCsv, readJsonRecords, type Unreadable } from '@holdfast/import';
 import { parseVerbatimJson } from '@holdfast/json';
 import { stringify } from 'csv-stringify/sync';
 import type { Entry, Row } from '../store/store.ts';
@@ -53,11 +45,11 @@ export function formatLine(format: Format, row: Row, exact: boolean): string {
 /** Parses the rows of a stream, each with its position in the input. A record of JSON that is too long is unreadable. @throws UsageError with the position. */
 export async function* readEntries(
   format: Format,
-  input: Readable,
+  input: AsyncIterable<string>,
   dialect: CsvDialect = {},
 ): AsyncGenerator<Numbered | Unreadable> {
   if (format === 'csv') yield* readCsv(input, dialect);
-  else yield* readLines(validUtf8(input));
+  else yield* readLines(input);
 }
 
 /** @throws UsageError for a name that would be ignored, such as `ttl`. */
@@ -69,7 +61,7 @@ function checkNames(names: readonly string[], known: readonly string[], place: s
     );
 }
 
-async function* readLines(input: AsyncIterable<Uint8Array>) {
+async function* readLines(input: AsyncIterable<string>) {
   for await (const record of readJsonRecords(input)) {
     if ('reason' in record) {
       yield record;
@@ -93,12 +85,12 @@ function parseObject(text: string): JsonRow {
   throw new RowError('it is not a JSON object');
 }
 
-async function* readCsv(input: Readable, { delimiter, encoding }: CsvDialect) {
+async function* readCsv(input: AsyncIterable<string>, { delimiter }: CsvDialect) {
   const columns = (names: string[]): string[] => {
     checkNames(names, CSV_COLUMNS, 'the column');
     return names;
   };
-  for await (const { record, line } of parseCsv<CsvRow>(input, { columns, delimiter, encoding })) {
+  for await (const { record, line } of parseCsv<CsvRow>(input, { columns, delimiter })) {
     yield { entry: atLine(line, entryOfCsv, record), line };
   }
 }

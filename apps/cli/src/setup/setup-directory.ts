@@ -15,6 +15,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { decodeFile } from '@holdfast/io';
 import { UsageError } from '../usage-error.ts';
 import { type ClusterSetup, createSecret } from './cluster-setup.ts';
 import {
@@ -59,7 +60,9 @@ export function createSetupDirectory(path: string, setup: ClusterSetup): void {
 export function readSetup(directory: string): ClusterSetup {
   const path = join(directory, SETUP_FILE);
   if (!existsSync(path)) throw new UsageError(`${path} does not exist: name the directory of holdfast init`);
-  const setup = JSON.parse(readFileSync(path, 'utf8')) as ClusterSetup | { readonly version?: undefined };
+  const setup = JSON.parse(decodeFile(readFileSync(path), path)) as
+    | ClusterSetup
+    | { readonly version?: undefined };
   if (setup.version !== 1) throw new UsageError(`${path} has a format that this release does not know`);
   return setup;
 }
@@ -111,7 +114,7 @@ function writeSetup(directory: string, setup: ClusterSetup, known: number): void
 /** They are not in the record, because the operator rotates them. @throws UsageError when their file is missing */
 function readBackupKeys(directory: string): string {
   const path = join(directory, BACKUP_KEY_FILE);
-  if (existsSync(path)) return readFileSync(path, 'utf8');
+  if (existsSync(path)) return decodeFile(readFileSync(path), path);
   throw new UsageError(`${path} does not exist: copy the backup keys of the other machines there`);
 }
 

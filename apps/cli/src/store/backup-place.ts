@@ -8,7 +8,7 @@ import {
   parsePlace,
   type PlaceAddress,
 } from '@holdfast/backup/node';
-import { isLoopback, parseHost } from '@holdfast/io';
+import { decodeFile, isLoopback, parseHost } from '@holdfast/io';
 import { ClusterError } from '../cluster-error.ts';
 import {
   type ConnectionOptions,
@@ -95,14 +95,19 @@ async function findNodes(gateway: Target): Promise<Target> {
 
 function clientToken(): string | undefined {
   const { HOLDFAST_CLIENT_TOKEN: token, HOLDFAST_CLIENT_TOKEN_FILE: file } = process.env;
-  return token ?? (file === undefined ? undefined : readFileSync(file, 'utf8').trim().split(/[,\s]/, 1)[0]);
+  return (
+    token ??
+    (file === undefined ? undefined : decodeFile(readFileSync(file), file).trim().split(/[,\s]/, 1)[0])
+  );
 }
 
 /** Reads keys of 64 hexadecimal digits, as `openssl rand -hex 32` prints them. */
 function readKeys(file: string | undefined): readonly Uint8Array[] {
   if (file === undefined) return [];
   const keys =
-    statSync(file).size > KEY_FILE_BYTES_MAX ? undefined : parseBackupKeys(readFileSync(file, 'utf8'));
+    statSync(file).size > KEY_FILE_BYTES_MAX
+      ? undefined
+      : parseBackupKeys(decodeFile(readFileSync(file), file));
   if (keys !== undefined) return keys;
   throw new UsageError(
     `${file}: a key has 64 hexadecimal digits: openssl rand -hex 32. The file can have up to ${BACKUP_KEYS_MAX} keys, one on each line`,

@@ -3,7 +3,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { createInterface } from 'node:readline/promises';
 import { parseArgs } from 'node:util';
 import { loadMasterKeys, type MasterKeys, readKeySource } from '@holdfast/encryption';
-import { DiskError, Prng } from '@holdfast/io';
+import { decodeFile, DiskError, Prng } from '@holdfast/io';
 import { FileDisk, SystemClock, systemRandomSeed } from '@holdfast/io-node';
 import { nodeCodecs, storageKernels } from '@holdfast/lsm-node';
 import {
@@ -64,7 +64,7 @@ async function inspect(directory: string, keys: MasterKeys | undefined): Promise
 }
 
 async function readReports(path: string): Promise<readonly DiskReport[]> {
-  const text = await readFile(path, 'utf8');
+  const text = decodeFile(await readFile(path), path);
   if (!text.startsWith('[{"clusterId":')) throw new RecoveryError(`${path} is not the output of --report`);
   return JSON.parse(text) as readonly DiskReport[];
 }

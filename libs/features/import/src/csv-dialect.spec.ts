@@ -1,21 +1,25 @@
 import { Readable } from 'node:stream';
+import { decodeFileChunks } from '@holdfast/io';
 import { describe, expect, it } from 'vitest';
 import { chooseColumns, type CsvOptions, readCsvRecords } from './csv-documents.ts';
 
+type Options = CsvOptions & { readonly encoding?: string };
+
 describe.each([1, 1000])('CSV in chunks of %i bytes', (size) => {
-  async function read(file: string | Buffer, options: CsvOptions = {}): Promise<string> {
+  async function read(file: string | Buffer, options: Options = {}): Promise<string> {
     const bytes = Buffer.from(file);
     const chunks = Array.from({ length: Math.ceil(bytes.length / size) }, (_, i) =>
       bytes.subarray(i * size, (i + 1) * size),
     );
-    const columns = await chooseColumns(Readable.from(chunks), options);
+    const open = (): AsyncIterable<string> => decodeFileChunks(Readable.from(chunks), 'a.csv', options);
+    const columns = await chooseColumns(open(), options);
     const parts: string[] = [];
-    for await (const record of readCsvRecords(Readable.from(chunks), columns, options))
+    for await (const record of readCsvRecords(open(), columns, options))
       parts.push('reason' in record ? `!${record.line}` : record.text);
     return parts.join(' ');
   }
 
-  it.each<[string, string | Buffer, string, CsvOptions?]>([
+  it.each<[string, string | Buffer, string, Options?]>([
     ['no bytes', '', ''],
     ['semicolons', '\ufeffa;b\r\n1;x,y\r\n', '{"a":1,"b":"x,y"}'],
     ['tabs and a quote', 'a\tb\n1\t5" disk', '{"a":1,"b":"5\\" disk"}'],
@@ -65,7 +69,7 @@ describe.each([1, 1000])('CSV in chunks of %i bytes', (size) => {
     expect(await read(file, options)).toBe(expected);
   });
 
-  it.each<[string | Buffer, string, CsvOptions]>([
+  it.each<[string | Buffer, string, Options]>([
     ['a;b,c\n1;2,3', '--delimiter', {}],
     [Buffer.from('a\né', 'latin1'), '--encoding windows-1252', {}],
     [Buffer.from('a\n1', 'utf16le'), '--encoding utf-16le', {}],
@@ -77,7 +81,7 @@ describe.each([1, 1000])('CSV in chunks of %i bytes', (size) => {
 });
 
 it('marks the columns that a decimal separator would turn into numbers', async () => {
-  const file = Buffer.from('a;b;c;d;e;f\n1.200;19,99;1,234.5;19.99;1.2.3;');
+  const file = 'a;b;c;d;e;f\n1.200;19,99;1,234.5;19.99;1.2.3;';
   const listMarked = async (options: CsvOptions): Promise<string[]> =>
     (await chooseColumns(Readable.from([file]), options))
       .filter((one) => one.needsDecimal)

@@ -5,8 +5,7 @@ import { chooseColumns, type CsvOptions, readCsvRecords } from './csv-documents.
 
 /** The type of a column with these fields, followed by the JSON of each; `-` if it is omitted, and `!` if it is refused. */
 async function read(fields: readonly string[], options: CsvOptions = {}): Promise<string> {
-  const open = (): Readable =>
-    Readable.from([Buffer.from(['a,id', ...fields.map((field) => `${field},1`)].join('\n'))]);
+  const open = (): Readable => Readable.from([['a,id', ...fields.map((field) => `${field},1`)].join('\n')]);
   const columns = await chooseColumns(open(), options);
   const parts: string[] = [columns[0].type];
   for await (const record of readCsvRecords(open(), columns, options))
@@ -86,7 +85,7 @@ it.each<[string, CsvOptions, readonly string[]]>([
   ['a\n\n\\N\n', { nullMarker: '\\N' }, ['2 {"a":""}', '3 {"a":null}']],
   ['\na,b\n\n1,2\n\n', {}, ['4 {"a":1,"b":2}']],
 ])('takes an empty line for a record only if there is one column: %j', async (csv, options, expected) => {
-  const open = (): Readable => Readable.from([Buffer.from(csv)]);
+  const open = (): Readable => Readable.from([csv]);
   const records: string[] = [];
   for await (const record of readCsvRecords(open(), await chooseColumns(open(), options), options))
     records.push(`${record.line} ${'reason' in record ? record.reason : record.text}`);
@@ -102,6 +101,6 @@ it('names the remedy for a formula and for a comma in a number', async () => {
     keepsNull: false,
     needsDecimal: true,
   } as const;
-  const records = readCsvRecords(Readable.from([Buffer.from('a\n"1,234"')]), [column], {});
+  const records = readCsvRecords(Readable.from(['a\n"1,234"']), [column], {});
   expect((await records.next()).value).toHaveProperty('reason', expect.stringContaining('--decimal'));
 });

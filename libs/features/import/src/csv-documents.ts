@@ -48,7 +48,7 @@ const ALL_TYPES = Object.values(JsonType).reduce<number>((all, type) => all | ty
 
 /** Chooses the type of each column: that of the options, or one that the schema allows and all cells have. @throws InputError */
 export async function chooseColumns(
-  input: AsyncIterable<Uint8Array>,
+  input: AsyncIterable<string>,
   options: CsvOptions,
 ): Promise<readonly Column[]> {
   return (await inferColumns(input, options)).map((column) => chooseColumn(column, options));
@@ -56,7 +56,7 @@ export async function chooseColumns(
 
 /** The first half of {@link chooseColumns}, which reads the whole input. The key, the types and the schema do not change its result. @throws InputError */
 export async function inferColumns(
-  input: AsyncIterable<Uint8Array>,
+  input: AsyncIterable<string>,
   options: CsvOptions,
 ): Promise<readonly InferredColumn[]> {
   let names: readonly string[] | undefined;
@@ -83,7 +83,7 @@ export async function inferColumns(
 
 /** The JSON of each record, or why it has none. @param columns from {@link chooseColumns} for the same input */
 export async function* readCsvRecords(
-  input: AsyncIterable<Uint8Array>,
+  input: AsyncIterable<string>,
   columns: readonly Column[],
   options: CsvOptions,
 ): AsyncGenerator<JsonRecord | Unreadable> {
@@ -124,12 +124,11 @@ export async function* readCsvRecords(
 
 /** The header and the records. An empty line is a record only if there is one column: that is how `COPY` writes its null. */
 async function* readCells(
-  input: AsyncIterable<Uint8Array>,
-  { delimiter, encoding }: CsvDialect,
+  input: AsyncIterable<string>,
+  { delimiter }: CsvDialect,
 ): AsyncGenerator<CsvRecord<readonly Cell[]>> {
   const records = parseCsv<readonly Cell[]>(input, {
     delimiter,
-    encoding,
     relax_column_count: true,
     skip_empty_lines: false,
     cast: (text, isQuoted): Cell => ({ text, isQuoted }),

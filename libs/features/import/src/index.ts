@@ -23,8 +23,8 @@ export {
   type Format,
   FORMATS,
   InputError,
+  prepend,
   type Unreadable,
-  validUtf8,
 } from './input.ts';
 export { type JsonRecord, listMembers, readJsonRecords, splitArray } from './json-records.ts';
 export type { CsvDialect } from './csv-dialect.ts';

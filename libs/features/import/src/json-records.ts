@@ -1,6 +1,6 @@
 import { utf8 } from '@holdfast/io';
 import { Char, findEnd, skipSpace, visitItems } from '@holdfast/json';
-import { InputError, type Unreadable } from './input.ts';
+import { InputError, prepend, type Unreadable } from './input.ts';
 import { splitLines } from './split-lines.ts';
 
 /** A line of NDJSON or an element of an array, which need not be valid JSON. */
@@ -12,45 +12,32 @@ export interface JsonRecord {
 
 /** Longest line of NDJSON or element of an array in an imported file, in characters. A longer one is skipped. */
 const RECORD_CHARS_MAX = 8 * 1024 * 1024;
+/** The layout of a file shows in so many characters. */
+const HEAD_CHARS_MAX = 1024 * 1024;
+const CONTINUED_OBJECT = /^\s*(?=\{)[^\n]*[{[,][ \t\r]*\n/;
 const memberDecoder = new TextDecoder();
 const SPACE = ' \t\r\n';
 
 /**
- * The records of valid UTF-8: the elements of an array if it begins with `[`, and otherwise its lines that are not blank.
+ * The elements of an array if the text begins with `[`, and otherwise its lines that are not blank. If the first object continues in
+ * the next line, as `mongoexport --pretty` and `jq` write it, the records are the objects that follow each other.
  *
- * @throws InputError when the array is not complete, other text follows it, or the first object has several lines
+ * @throws InputError when the array or the last such object is not complete, or other text follows it
  */
 export async function* readJsonRecords(
-  input: AsyncIterable<Uint8Array>,
+  input: AsyncIterable<string>,
 ): AsyncGenerator<JsonRecord | Unreadable> {
   const chunks = input[Symbol.asyncIterator]();
-  const decoder = new TextDecoder();
-  let [first, line] = ['', 1];
-  const head: Uint8Array[] = [];
-  while (first === '') {
-    const chunk = await chunks.next();
-    if (chunk.done === true) return;
-    head.push(chunk.value);
-    first = decoder.decode(chunk.value, { stream: true }).trimStart();
+  let [head, line] = ['', 1];
+  while (!/^\s*(?:\[|\S[^\n]*\n)/.test(head) && head.length <= HEAD_CHARS_MAX) {
+    const next = await chunks.next();
+    if (next.done === true) break;
+    head += next.value;
   }
-  async function* all(): AsyncGenerator<Uint8Array> {
-    yield* head;
-    yield* { [Symbol.asyncIterator]: () => chunks };
-  }
-  if (first.startsWith('[')) return yield* splitArray(all());
-  let isFirst = true;
-  for await (const text of splitLines(all(), RECORD_CHARS_MAX)) {
-    // Otherwise the objects inside it that have a line of their own would become rows.
-    if (
-      isFirst &&
-      text.length <= RECORD_CHARS_MAX &&
-      text.trimStart().startsWith('{') &&
-      '{[,'.includes(text.trimEnd().slice(-1))
-    )
-      throw new InputError(
-        `line ${line}: the object continues in the next line; write one object in each line, or an array of objects`,
-      );
-    isFirst &&= text.trim() === '';
+  const all = prepend(head, { [Symbol.asyncIterator]: () => chunks });
+  if (/^\s*\[/.test(head)) return yield* splitArray(all);
+  if (CONTINUED_OBJECT.test(head.slice(0, HEAD_CHARS_MAX))) return yield* splitArray(all, undefined, false);
+  for await (const text of splitLines(all, RECORD_CHARS_MAX)) {
     if (text.length > RECORD_CHARS_MAX || text.trim() !== '') yield toRecord(text, line);
     line++;
   }
@@ -65,20 +52,20 @@ function toRecord(text: string, line: number): JsonRecord | Unreadable {
  * Finds the elements by their brackets and quotes only, so that the array need not fit into memory.
  *
  * @param onTail receives each character after the array, except for white space. Without it, there must be none
+ * @param hasBrackets false for objects that follow each other without an array
  */
 export async function* splitArray(
-  input: AsyncIterable<Uint8Array>,
+  input: AsyncIterable<string>,
   onTail?: (char: string) => void,
+  hasBrackets = true,
 ): AsyncGenerator<JsonRecord | Unreadable> {
-  const decoder = new TextDecoder();
   let [line, depth, isInString, isEscaped, isClosed, hasComma] = [1, 0, false, false, false, false];
   /** The element that has begun, as far as earlier chunks have it. */
   let element: { text: string; readonly line: number } | undefined;
   const fail = (reason: string): never => {
     throw new InputError(`line ${element?.line ?? line}: ${reason}`);
   };
-  for await (const chunk of input) {
-    const text = decoder.decode(chunk, { stream: true });
+  for await (const text of input) {
     let start = 0;
     for (let at = 0; at < text.length; at++) {
       const char = text[at] ?? '';
@@ -90,6 +77,9 @@ export async function* splitArray(
         continue;
       } else if (isClosed && onTail !== undefined) {
         onTail(char);
+      } else if (depth === 0 && !hasBrackets) {
+        if (char !== '{') fail('there is text between the objects');
+        [element, start, depth] = [{ text: '', line }, at, 2];
       } else if (depth === 0) {
         if (isClosed || char !== '[') fail('there is text outside of the array');
         depth = 1;
@@ -105,11 +95,15 @@ export async function* splitArray(
         isInString = char === '"';
         depth += Number(char === '[' || char === '{') - Number(char === ']' || char === '}');
         if (depth === 0) fail('the element has a closing bracket too many');
+        if (depth > 1 || hasBrackets) continue;
+        yield toRecord(element.text + text.slice(start, at + 1), element.line);
+        [element, depth] = [undefined, 0];
       }
     }
     if (element !== undefined && element.text.length <= RECORD_CHARS_MAX) element.text += text.slice(start);
   }
-  if (!isClosed) fail('the file ends inside the array');
+  if (hasBrackets ? !isClosed : depth > 0)
+    fail(`the file ends inside the ${hasBrackets ? 'array' : 'object'}`);
 }
 
 /**

@@ -1,6 +1,6 @@
 import { CsvError, type Options, parse } from 'csv-parse';
-import { type CsvDialect, decodeText, detectLayout, prepend } from './csv-dialect.ts';
-import { InputError } from './input.ts';
+import { type CsvDialect, detectLayout } from './csv-dialect.ts';
+import { InputError, prepend } from './input.ts';
 
 /** Longest record of CSV in an imported file, in bytes. A longer one stops the import. */
 const CSV_RECORD_BYTES_MAX = 4 * 1024 * 1024;
@@ -24,10 +24,10 @@ export interface CsvRecord<T> {
  * @throws InputError
  */
 export async function* parseCsv<T>(
-  input: AsyncIterable<Uint8Array>,
-  { encoding, ...options }: ParseOptions,
+  input: AsyncIterable<string>,
+  options: ParseOptions,
 ): AsyncGenerator<CsvRecord<T>> {
-  const texts = decodeText(input, encoding);
+  const texts = input[Symbol.asyncIterator]();
   try {
     for (let head = ''; ;) {
       const next = await texts.next();
@@ -36,20 +36,20 @@ export async function* parseCsv<T>(
       if (layout === undefined) continue;
       const { delimiter, preambleChars } = layout;
       return yield* parseText<T>(
-        prepend(head.slice(preambleChars), texts),
+        prepend(head.slice(preambleChars), { [Symbol.asyncIterator]: () => texts }),
         { ...options, delimiter },
         Math.sign(preambleChars),
       );
     }
   } finally {
-    await texts.return(undefined);
+    await texts.return?.();
   }
 }
 
 /** @param skippedLines the lines of the file before the text */
 async function* parseText<T>(
   texts: AsyncIterable<string>,
-  { cast = (text) => text, ...options }: Omit<ParseOptions, 'encoding'> & { readonly delimiter: string },
+  { cast = (text) => text, ...options }: ParseOptions & { readonly delimiter: string },
   skippedLines: number,
 ): AsyncGenerator<CsvRecord<T>> {
   // Inside of quotes, the parser counts CRLF as two lines.

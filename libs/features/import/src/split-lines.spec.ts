@@ -10,9 +10,9 @@ it('gives the same lines, wherever the stream is cut', async () => {
       fc.constantFrom('\n', '\r\n'),
       fc.integer({ min: 1, max: 7 }),
       async (lines, end, size) => {
-        const bytes = Buffer.from(lines.map((one) => one + end).join(''));
+        const text = lines.map((one) => one + end).join('');
         const pieces = async function* () {
-          for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size);
+          for (let at = 0; at < text.length; at += size) yield text.slice(at, at + size);
         };
         const seen: string[] = [];
         for await (const one of splitLines(pieces())) seen.push(one);
@@ -25,7 +25,7 @@ it('gives the same lines, wherever the stream is cut', async () => {
 it('gives a last line without an end, and truncates one that is too long', async () => {
   const of = async (...texts: readonly string[]): Promise<string[]> => {
     const pieces = async function* () {
-      for (const text of texts) yield Buffer.from(text);
+      yield* texts;
     };
     const seen: string[] = [];
     for await (const one of splitLines(pieces(), 2)) seen.push(one);

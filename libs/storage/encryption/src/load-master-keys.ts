@@ -1,5 +1,6 @@
 import { exec, type ExecException } from 'node:child_process';
 import { readFileSync } from 'node:fs';
+import { decodeFile } from '@holdfast/io';
 import { EncryptionKeyError, MasterKeys } from './master-keys.ts';
 
 /** Longest wait for the key command, in milliseconds. */
@@ -20,7 +21,7 @@ export interface KeySource {
 export function readKeySource(environment: Readonly<Record<string, string | undefined>>): KeySource {
   const read = (name: string): string | undefined => {
     const path = environment[`${name}_FILE`];
-    return environment[name] || (path ? readFileSync(path, 'utf8').trimEnd() : undefined);
+    return environment[name] || (path ? decodeFile(readFileSync(path), path).trimEnd() : undefined);
   };
   return {
     encryptionKey: read('HOLDFAST_ENCRYPTION_KEY'),

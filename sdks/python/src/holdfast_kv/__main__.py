@@ -13,6 +13,7 @@ from pathlib import Path
 from typing import Any
 
 from ._errors import HoldfastError
+from ._file_text import read_text
 from ._generate_commands import add_generate_commands
 from ._generated.results import Migration
 from ._results import MigrationEvent
@@ -108,7 +109,7 @@ def _read_token(args: argparse.Namespace) -> str | None:
     for token, file in ((args.token, args.token_file), from_environment):
         if token or file:
             # During a rotation, the file also has the other token.
-            return token or Path(file or "").read_text().strip().partition("\n")[0].strip()
+            return token or read_text(Path(file or "")).strip().partition("\n")[0].strip()
     return None
 
 

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TypeAlias
 
 from ._errors import bad_request
+from ._file_text import read_text
 
 MigrationSource: TypeAlias = str | os.PathLike[str] | Mapping[str, str]
 """The path of a directory, or the texts of its files by their names."""
@@ -38,19 +39,11 @@ def find_records_keyspace(files: list[dict[str, str]]) -> str:
 def _read_directory(directory: Path) -> Iterator[tuple[str, str]]:
     for path in _list_visible(directory):
         is_directory, is_read = path.is_dir(), path.suffix in (".sql", ".json") or path.name == _RECORDS_FILE
-        yield path.name, _read_text(path) if is_read and not is_directory else ""
+        yield path.name, read_text(path) if is_read and not is_directory else ""
         for inner in _list_visible(path) if is_directory else ():
             if inner.suffix == ".json":
-                yield f"{path.name}/{inner.name}", _read_text(inner)
+                yield f"{path.name}/{inner.name}", read_text(inner)
 
 
 def _list_visible(directory: Path) -> list[Path]:
     return sorted(path for path in directory.iterdir() if not path.name.startswith("."))
-
-
-def _read_text(path: Path) -> str:
-    try:
-        # `read_text` would change the line breaks in strings, and so the digests of their statements.
-        return path.read_bytes().decode("utf-8-sig")
-    except UnicodeDecodeError as error:
-        raise bad_request(f"{path} is not UTF-8") from error

@@ -25,7 +25,7 @@ import { useProblem } from '../parts/late-problems.tsx';
 import { Modal } from '../parts/modal.tsx';
 import { Problem } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
-import { checkKeys, type ImportPlan, isCsv, type Pass, readBytes, readDocuments } from './read-file.ts';
+import { checkKeys, type ImportPlan, isCsv, type Pass, readDocuments, readText } from './read-file.ts';
 import { writeDocuments } from './write-documents.ts';
 
 /** The records from which the fields of JSON come, and those that the preview shows. */
@@ -88,7 +88,7 @@ async function inspect(pass: Pass, keyspace: string, reading: CsvOptions): Promi
   }
   const text = (await readSchema(keyspace, pass.signal))?.text;
   const schema = text === undefined ? undefined : Schema.compile(createDefinition(text));
-  return { columns: await inferColumns(readBytes(pass), reading), schema };
+  return { columns: await inferColumns(readText(pass), reading), schema };
 }
 
 /** The result of the latest work, which begins again when `inputs` change. */
@@ -111,7 +111,7 @@ function useWork<T>(work: (signal: AbortSignal) => Promise<T>, inputs: readonly 
 export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
   const share = useSignal(0);
   const onProgress = (read: number): void => void (share.value = read);
-  const csvOptions = useSignal<CsvOptions>({});
+  const csvOptions = useSignal<CsvOptions & { readonly encoding?: string }>({});
   const types = useSignal<ReadonlyMap<string, ColumnType>>(new Map());
   const chosenKey = useSignal<readonly string[] | undefined>(undefined);
   const allowsRepeats = useSignal(false);
@@ -123,8 +123,12 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
   const checkKeyspace = useMemo(() => rememberKeyspaces(keyspace), []);
   const prefix = useMemo(() => createKeyPrefix(Date.now()), []);
   const { value: reading } = csvOptions;
+  const { encoding } = reading;
   const inspected = useWork(
-    async (signal) => ({ ...(await inspect({ file, signal, onProgress }, keyspace, reading)), reading }),
+    async (signal) => ({
+      ...(await inspect({ file, encoding, signal, onProgress }, keyspace, reading)),
+      reading,
+    }),
     [reading],
   );
   const contents = inspected.data?.reading === reading ? inspected.data : undefined;
@@ -152,13 +156,13 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
     };
   }, [contents, types.value, chosenKey.value]);
   const preview = useWork(
-    async (signal) => (contents === undefined ? [] : readFirst({ file, signal }, plan, PREVIEWED)),
+    async (signal) => (contents === undefined ? [] : readFirst({ file, encoding, signal }, plan, PREVIEWED)),
     [plan],
   );
   const keepsAll = findValueKind(keyspace) === 'concurrent';
 
   const start = async (): Promise<void> => {
-    const pass = { file, signal: stop.signal, onProgress };
+    const pass = { file, encoding, signal: stop.signal, onProgress };
     const counts = { written: 0, refused: 0 };
     const enter = (phase: Run['phase']): void => void (run.value = { phase, ...counts });
     problem.value = '';
@@ -342,8 +346,8 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
             />
           </label>
         )}
-        {isCsv(file) &&
-          DIALECT_CHOICES.map(([option, label, choices]) => (
+        {DIALECT_CHOICES.filter(([option]) => isCsv(file) || option === 'encoding').map(
+          ([option, label, choices]) => (
             <label key={option}>
               {label}
               <select
@@ -360,7 +364,8 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
                 ))}
               </select>
             </label>
-          ))}
+          ),
+        )}
       </div>
       <Problem text={inspected.problem ?? preview.problem ?? problem.value} />
       <div class="buttons">

@@ -12,8 +12,8 @@ import {
   refuseExtendedJson,
   toDocuments,
   type Unreadable,
-  validUtf8,
 } from '@holdfast/import';
+import { decodeFileChunks } from '@holdfast/io';
 import type { KeySchema } from '@holdfast/schema';
 import { findItemKey } from '../data/table-key.ts';
 
@@ -24,6 +24,7 @@ const FILE_BYTES_MAX = 256 * 1024 * 1024;
 /** One reading of a file from its start. */
 export interface Pass {
   readonly file: File;
+  readonly encoding: string | undefined;
   readonly signal: AbortSignal;
   /** Gets the share of the file that has been read. */
   readonly onProgress?: (share: number) => void;
@@ -41,8 +42,13 @@ export function isCsv({ name }: File): boolean {
   return detectImportFormat(name) === 'csv';
 }
 
+/** @throws InputError, EncodingError */
+export function readText(pass: Pass): AsyncIterable<string> {
+  return decodeFileChunks(readBytes(pass), pass.file.name, pass);
+}
+
 /** The bytes of a file, decompressed if they begin like gzip. @throws InputError */
-export async function* readBytes({ file, signal, onProgress }: Pass): AsyncGenerator<Uint8Array> {
+async function* readBytes({ file, signal, onProgress }: Pass): AsyncGenerator<Uint8Array> {
   let [offset, size] = [0, 0];
   const stored = new ReadableStream<Uint8Array<ArrayBuffer>>({
     async pull(controller) {
@@ -70,9 +76,9 @@ export async function* readBytes({ file, signal, onProgress }: Pass): AsyncGener
 }
 
 export function readRecords(pass: Pass, csv: ImportPlan['csv']): AsyncIterable<JsonRecord | Unreadable> {
-  const input = readBytes(pass);
+  const input = readText(pass);
   return csv === undefined
-    ? refuseExtendedJson(readJsonRecords(validUtf8(input)), 'Use holdfast import --format mongodb')
+    ? refuseExtendedJson(readJsonRecords(input), 'Use holdfast import --format mongodb')
     : readCsvRecords(input, csv.columns, csv.options);
 }
 

@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { env } from 'node:process';
+import { decodeFile, EncodingError } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import type { ConnectOptions, TlsOptions } from './connect-options.ts';
 import { checkConnect } from './target.ts';
@@ -58,8 +59,9 @@ function readVariableFile(variable: string, environment: Environment): string | 
   const file = environment[variable];
   if (file === undefined || file === '') return undefined;
   try {
-    return readFileSync(file, 'utf8').trim();
+    return decodeFile(readFileSync(file), file).trim();
   } catch (cause) {
-    throw new HoldfastError('HF_BAD_REQUEST', { detail: `${variable}: cannot read ${file}`, cause });
+    const problem = cause instanceof EncodingError ? cause.message : `cannot read ${file}`;
+    throw new HoldfastError('HF_BAD_REQUEST', { detail: `${variable}: ${problem}`, cause });
   }
 }

@@ -15,7 +15,7 @@ import type {
   Resolution,
 } from '@holdfast/client';
 import { findRecordsKeyspace, RECORDS_FILE } from '@holdfast/client';
-import { Prng } from '@holdfast/io';
+import { decodeFile, EncodingError, Prng } from '@holdfast/io';
 import { SystemClock } from '@holdfast/io-node';
 import { badRequest } from '@holdfast/wire';
 import { listMigrations as listHere, migrate as migrateHere } from '../migrate.ts';
@@ -133,17 +133,14 @@ export function readMigrationFiles(source: MigrationSource): readonly MigrationF
       return [{ name, text: '' }, ...schemas.map((inner) => read(`${name}/${inner}`))];
     });
   } catch (error) {
-    throw error instanceof Error && 'syscall' in error ? badRequest(error.message) : error;
+    throw error instanceof EncodingError || (error instanceof Error && 'syscall' in error)
+      ? badRequest(error.message)
+      : error;
   }
 }
 
 function readText(path: string): string {
-  const bytes = readFileSync(path);
-  try {
-    return new TextDecoder('utf-8', { fatal: true }).decode(bytes);
-  } catch {
-    throw badRequest(`${path} is not UTF-8`);
-  }
+  return decodeFile(readFileSync(path), path);
 }
 
 function isGatewayClient(client: Client): client is GatewayClient {

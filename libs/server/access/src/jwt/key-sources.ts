@@ -1,5 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
+import { decodeFile } from '@holdfast/io';
 import { z } from 'zod';
 
 /** Longest wait for a response of the issuer, in milliseconds. */
@@ -26,11 +27,11 @@ export interface KeySource {
 export function keysOfFile(path: string): KeySource {
   return {
     name: path,
-    initialText: readFileSync(path, 'utf8'),
+    initialText: decodeFile(readFileSync(path), path),
     refreshMs: 1000,
     retryMs: 500,
     ageMsMax: Number.POSITIVE_INFINITY,
-    read: () => readFile(path, 'utf8'),
+    read: async () => decodeFile(await readFile(path), path),
   };
 }
 

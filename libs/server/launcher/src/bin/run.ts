@@ -7,6 +7,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isatty } from 'node:tty';
 import { parseEnv } from 'node:util';
+import { asError, decodeFile } from '@holdfast/io';
 import { Child, describeEnding } from '../child.ts';
 import { findEntryPoint } from '../installation.ts';
 
@@ -31,7 +32,7 @@ process.chdir(directory);
 const servers = processes.map(({ app, name }) => ({
   name,
   entry: findEntryPoint(root, app),
-  settings: parseEnv(readFileSync(`${name}.env`, 'utf8')) as Record<string, string>,
+  settings: readSettings(`${name}.env`),
 }));
 // The processes must be stopped in order even when nothing reads their log any more.
 process.stdout.on('error', () => undefined);
@@ -46,6 +47,14 @@ process.on('SIGHUP', () => {
   else for (const child of children) child.signal('SIGHUP');
 });
 for (const child of children) void supervise(child);
+
+function readSettings(file: string): Record<string, string> {
+  try {
+    return parseEnv(decodeFile(readFileSync(file), file)) as Record<string, string>;
+  } catch (error) {
+    return fail(`holdfast run: ${asError(error).message}`);
+  }
+}
 
 async function supervise(child: Child): Promise<void> {
   const ending = await child.ended;

@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { readFile, stat } from 'node:fs/promises';
 import { isatty } from 'node:tty';
+import { decodeFile } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import { errorMessage } from '../error-message.ts';
 
@@ -24,7 +25,7 @@ export function addReloadable(reloadable: Reloadable): () => void {
 
 /** Reads the file of a variable, and remembers its content, so that a reload notices when it has changed. */
 export function readSettingFile(variable: string, path: string): string {
-  const text = readFileSync(path, 'utf8').trimEnd();
+  const text = decodeFile(readFileSync(path), path).trimEnd();
   READ_FILES.set(variable, { path, text });
   return text;
 }
@@ -53,7 +54,7 @@ async function reloadAll(): Promise<readonly string[]> {
       ...reloadables.map((reloadable) => reloadable.reload()),
       ...others.map(async ([variable, { path, text }]) => {
         // A pipe can be read only once.
-        if (!(await stat(path)).isFile() || (await readFile(path, 'utf8')).trimEnd() === text)
+        if (!(await stat(path)).isFile() || decodeFile(await readFile(path), path).trimEnd() === text)
           return undefined;
         return `${variable}: its file has changed, which only a restart applies`;
       }),

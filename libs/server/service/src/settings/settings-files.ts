@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { decodeFile } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import type { z } from 'zod';
 import { addReloadable } from './reload.ts';
@@ -55,7 +56,7 @@ export class SettingsFiles<Shape extends SettingsShape> {
       return path === undefined || settings[key] === undefined ? [] : [{ key, path }];
     });
     try {
-      this.#use(this.#files.map(({ path }) => readFileSync(path, 'utf8')));
+      this.#use(this.#files.map(({ path }) => decodeFile(readFileSync(path), path)));
     } catch (error) {
       this.#failed(error);
     }
@@ -83,7 +84,9 @@ export class SettingsFiles<Shape extends SettingsShape> {
 
   async #read(): Promise<boolean> {
     try {
-      const settings = this.#use(await Promise.all(this.#files.map(({ path }) => readFile(path, 'utf8'))));
+      const settings = this.#use(
+        await Promise.all(this.#files.map(async ({ path }) => decodeFile(await readFile(path), path))),
+      );
       if (settings.length > 0) this.#options.log.info({ settings }, 'settings reloaded');
       this.#failure = undefined;
     } catch (error) {

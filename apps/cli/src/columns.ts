@@ -1,3 +1,5 @@
+import { formatField } from '@holdfast/io';
+
 const GAP = '  ';
 
 /** Formats rows as plain columns without colours and lines, for people and for `awk`. */
@@ -25,5 +27,5 @@ export function aligned(lines: readonly (readonly string[])[]): string {
 
 /** An empty cell would shift the columns after it. */
 function cell(value: string | number): string {
-  return value === '' ? '-' : String(value);
+  return value === '' ? '-' : formatField(String(value));
 }

@@ -1,3 +1,5 @@
+import { escapeControls } from '@holdfast/io';
+
 /** The output of a command: results go to standard output, everything else to standard error. Tests can replace it. */
 export interface Output {
   line(text: string): void;
@@ -45,7 +47,8 @@ function write(
 ): void {
   eraseProgress?.();
   eraseProgress = undefined;
-  stream.write(data, done);
+  // Keys and values can contain sequences that a terminal would execute. Pipes and files get the exact bytes.
+  stream.write(stream.isTTY ? escapeControls(Buffer.from(data).toString()) : data, done);
 }
 
 function print(data: string | Uint8Array): void {
@@ -60,20 +63,12 @@ function print(data: string | Uint8Array): void {
   });
 }
 
-/** Keys and values can contain sequences that a terminal would execute. */
-function withoutControls(text: string): string {
-  return text.replaceAll(
-    /[^\P{Cc}\t\n]/gu,
-    (control) => `\\u${control.charCodeAt(0).toString(16).padStart(4, '0')}`,
-  );
-}
-
 export const standardOutput: Output = {
-  line: (text) => print(`${process.stdout.isTTY ? withoutControls(text) : text}\n`),
+  line: (text) => print(`${text}\n`),
   json: (value) => print(`${JSON.stringify(value)}\n`),
   bytes(bytes) {
     print(bytes);
-    // Otherwise the prompt of the terminal would follow the value directly. Pipes and files get the exact bytes.
+    // Otherwise the prompt of the terminal would follow the value directly.
     if (process.stdout.isTTY && bytes.at(-1) !== LINE_FEED) print('\n');
   },
   async flush() {

@@ -1,5 +1,5 @@
 import { loadMasterKeys } from '@holdfast/encryption';
-import { parseHost, nodeId, Prng } from '@holdfast/io';
+import { nodeId, parseHost, Prng, quoteForShell } from '@holdfast/io';
 import {
   FileDisk,
   LogWriter,
@@ -237,7 +237,7 @@ function warnOfReaders(directory: string, log: Logger): void {
   if (mode === undefined) return;
   log.warn(
     { directory, mode },
-    `other users of this machine can access the data directory: chmod -R go= ${directory}`,
+    `other users of this machine can access the data directory: chmod -R go= ${quoteForShell(directory)}`,
   );
 }
 

@@ -1,5 +1,5 @@
 import { EncryptedDisk, loadMasterKeys, readKeySource, refuseEncryptedFile } from '@holdfast/encryption';
-import type { DiskFile } from '@holdfast/io';
+import { type DiskFile, escapeControls } from '@holdfast/io';
 import { FileDisk } from '@holdfast/io-node';
 import { nodeCodecs, storageKernels } from '@holdfast/lsm-node';
 import { CommanderError } from 'commander';
@@ -19,7 +19,7 @@ try {
   const world = { disk, kernels: storageKernels, codecs: nodeCodecs };
   await createProgram({
     world,
-    print: (text) => void process.stdout.write(`${text}\n`),
+    print: (text) => void process.stdout.write(`${escapeControls(text)}\n`),
     exitWith: (code) => (process.exitCode = code),
   }).parseAsync();
 } catch (error) {

@@ -224,8 +224,9 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     ]);
     await tab.expectAccessible();
     expect(await exported('Export CSV')).toBe(
-      `"_key","name","city","id","note"\r\n"users/ada","Ada","Bern",${LARGE},"'=1+1"\r\n"users/bob","Bob","Bern",,\r\n`,
+      `\uFEFF_key,name,city,id,note\nusers/ada,Ada,Bern,${LARGE},'=1+1\nusers/bob,Bob,Bern,,\n`,
     );
+    await tab.seen('import the file with --unescape-formulas');
     expect(await exported('Export JSON')).toContain(ADA);
 
     await tab.open('?view=query');
@@ -246,7 +247,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await replaceText(editor(), 'SELECT _value FROM default');
     await tab.press('Run');
     await tab.seen('rows so far');
-    expect(new Set((await exported('Export CSV')).trim().split('\r\n')).size).toBe(301);
+    expect(new Set((await exported('Export CSV')).trim().split('\n')).size).toBe(301);
     const loaded = await tab.page.getByRole('cell').count();
     await tab.press('Load more rows');
     await tab.page.getByRole('cell').nth(loaded).waitFor();

@@ -160,6 +160,21 @@ describe('the table of the console, in a browser', skipIf(CHROMIUM === undefined
     await tab.press('Cancel', tab.dialog);
   });
 
+  it('imports nothing while a title or a column is in doubt', async () => {
+    await pick('masses.txt', Buffer.from('\uFEFFMasses\t\r\nid\tmass\r\n1\t37\r\n2\tNA\r\n', 'utf16le'));
+    await tab.seen('If a title is above the header');
+    await tab.dialog.getByLabel('Skip lines').fill('1');
+    await tab.page.keyboard.press('Tab');
+    await tab.seen('mass would be numbers but for "NA"');
+    expect(await tab.dialog.getByRole('button', { name: 'Import' }).isDisabled()).toBe(true);
+    await tab.expectAccessible();
+    await tab.dialog.getByLabel('Text for null').fill('NA');
+    await tab.page.keyboard.press('Tab');
+    await tab.dialog.getByText('null', { exact: true }).waitFor();
+    expect(await tab.dialog.getByLabel('Type of mass').inputValue()).toBe('number');
+    await tab.press('Cancel', tab.dialog);
+  });
+
   it('sorts, filters and pages through statements, and says when no index is used', async () => {
     await tab.press('Sort by price');
     await tab.press('Sort by price');

@@ -131,7 +131,7 @@ describe.each(WAYS)('over %s', (scheme) => {
       const load = ['import', '-', '-k', name, '--format', 'ndjson', '--deadline-ms', '60000'];
       expect(await start(load, environment(), [...rows, last].join('\n')).ended).toMatchObject({ code: 0 });
       const statement = `UPDATE "${name}" SET n = 1 WHERE LOWER(LOWER(LOWER(LOWER(LOWER(s))))) <> ''`;
-      expect(await holdfast('query', statement, '--deadline-ms', '60000')).toMatchObject({
+      expect(await holdfast('query', statement, '--no-atomic', '--deadline-ms', '60000')).toMatchObject({
         code: 5,
         out: expect.stringMatching(/^[1-9]\d* rows changed/),
       });
@@ -298,14 +298,15 @@ describe.each(WAYS)('over %s', (scheme) => {
       '"line":4,"code":"HF_BAD_REQUEST"',
     ]);
     expect(await done('export', '-', '-k', keyspace, '--key', 'id')).toBe(`${documents.join('\n')}\n`);
-    const query = (text: string, format: string): Promise<string> => done('query', text, '--format', format);
+    const query = (text: string, format: string): Promise<string> =>
+      holdfast('query', text, '--format', format, '--raw').then(({ out }) => out);
     expect(await query(`SELECT p, s FROM ${keyspace}`, 'csv')).toBe('p,s\n1.10,\n,"7"\n');
     expect(await query(`SELECT s, x, p FROM ${keyspace}`, 'csv')).toBe('s,x,p\n,,1.10\n"7",,\n');
     expect(await query(`SELECT s AS t, _key FROM ${keyspace} WHERE FALSE`, 'csv')).toBe('t,_key\n');
     expect(await query(`SELECT * FROM ${keyspace} WHERE FALSE`, 'csv')).toBe('_key,_value\n');
     expect(
       await holdfast('query', `DELETE FROM ${keyspace} WHERE FALSE RETURNING s`, '--format', 'csv'),
-    ).toMatchObject({ out: 's\n' });
+    ).toMatchObject({ out: '\uFEFFs\n' });
     await done('export', file(`${keyspace}-rows.json`), '-k', keyspace);
     expect(JSON.parse(await query(`DELETE FROM ${keyspace} WHERE TRUE RETURNING s`, 'json'))).toEqual([
       {},
@@ -731,8 +732,8 @@ it('creates a keyspace with a statement, and fills it from an export of MongoDB'
     code: 0,
   });
   const sales = [
-    '{"_id":{"$oid":"01"},"at":{"$date":"2026-03-01T09:00:05.1Z"},"total":{"$numberDecimal":"19.90"}}',
-    '{"_id":{"$oid":"02"},"at":{"$date":"2026-03-01T09:00:05Z"},"total":{"$numberDecimal":"0.20"}}',
+    '{"_id":{"$oid":"65f1c0de0000000000000001"},"at":{"$date":"2026-03-01T09:00:05.1Z"},"total":{"$numberDecimal":"19.90"}}',
+    '{"_id":{"$oid":"65f1c0de0000000000000002"},"at":{"$date":"2026-03-01T09:00:05Z"},"total":{"$numberDecimal":"0.20"}}',
   ];
   writeFileSync(file('sales.json'), sales.join('\n'));
   const given = ['import', file('sales.json'), '-k', 'sales'];
@@ -741,7 +742,9 @@ it('creates a keyspace with a statement, and fills it from an export of MongoDB'
   expect(imported.out).toBe('2 rows written\n');
   expect(imported.err.match(/dates are stored as text/g)).toHaveLength(1);
   const filter = "SELECT _key FROM sales WHERE at = '2026-03-01T09:00:05.100000Z'::timestamptz";
-  expect(JSON.parse((await run('query', '--json', filter)).out)).toEqual({ _key: '01' });
+  expect(JSON.parse((await run('query', '--json', filter)).out)).toEqual({
+    _key: '65f1c0de0000000000000001',
+  });
   const { out } = await run('query', '--json', 'SELECT SUM(total) AS total, MAX(at) AS last FROM sales');
   expect(JSON.parse(out)).toEqual({ total: 20.1, last: '2026-03-01T09:00:05.100Z' });
 

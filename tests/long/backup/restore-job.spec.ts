@@ -166,8 +166,8 @@ it('prints the schedules and feeds that a deleted keyspace has brought back with
   await db.keyspaces.delete('shop');
 
   const out = await holdfast(cluster.rootKey, 'job', 'start', 'restore', 'keyspace=shop');
-  expect(out).toContain('# The schedule "report" of shop has stopped');
-  expect(out).toContain('# The feed "search" of shop is paused');
+  expect(out).toContain(`# 'The schedule "report" of shop has stopped`);
+  expect(out).toContain(`# 'The feed "search" of shop is paused`);
   const { feeds, schedules } = db.keyspace('shop');
   expect(await feeds.get('search')).toMatchObject({ state: 'paused' });
   expect(await feeds.restart('search')).toMatchObject({ state: 'running' });

@@ -18,10 +18,12 @@ import {
 } from '@holdfast/backup';
 import { openRepository } from '@holdfast/backup/node';
 import { HoldfastError } from '@holdfast/client';
+import { formatField } from '@holdfast/io';
 import { type Command, Option } from 'commander';
 import { EXIT } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
 import { auditOrigin, connectionOptions } from '../connection.ts';
+import { formatAdvice } from '../format-advice.ts';
 import { formatSize } from '../format-size.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
@@ -116,7 +118,8 @@ export function addBackupCommands(program: Command, output: Output): void {
         if (problems.length > 0) process.exitCode = EXIT.refused;
         if (flags.json === true) return output.json(verified);
         if (problems.length === 0) output.line(`${verified.backup.id} is sound: ${PROOF[depth]}`);
-        for (const { object, problem } of problems) output.line(`${object}\t${problem}`);
+        for (const { object, problem } of problems)
+          output.line(`${formatField(object)}\t${formatField(problem)}`);
       }),
     );
 
@@ -200,7 +203,7 @@ export function addBackupCommands(program: Command, output: Output): void {
         if (flags.json === true) output.json(restored);
         else {
           output.line(`${restored.rows} rows restored`);
-          for (const { problem, command } of restored.attention) output.line(`\n# ${problem}\n${command}`);
+          for (const item of restored.attention) output.line(`\n${formatAdvice(item)}`);
         }
       });
     });

@@ -1,3 +1,4 @@
+import { quoteForShell } from '@holdfast/io';
 import { type Command, InvalidArgumentError } from 'commander';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, openGateway, resolveHttpTarget } from '../connection.ts';
@@ -85,5 +86,5 @@ async function printEnvironment(options: EnvOptions, output: Output): Promise<vo
     ([name, value]) => [`${options.prefix ?? ''}${name}`, value] as const,
   );
   if (options.json === true) output.json(Object.fromEntries(entries));
-  else for (const [name, value] of entries) output.line(`export ${name}='${value.replaceAll("'", "'\\''")}'`);
+  else for (const [name, value] of entries) output.line(`export ${name}=${quoteForShell(value)}`);
 }

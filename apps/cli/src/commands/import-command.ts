@@ -1,5 +1,6 @@
 import { appendFileSync, existsSync, statSync, writeFileSync } from 'node:fs';
 import { COLUMN_TYPES, type ColumnType, createKeyPrefix, detectImportFormat } from '@holdfast/import';
+import { formatField } from '@holdfast/io';
 import { createDefinition, Schema } from '@holdfast/schema';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../cluster-error.ts';
@@ -83,8 +84,18 @@ export function addImportCommand(command: Command, output: Output): void {
     .option('--strings', 'CSV: every column without --type has strings')
     .option(
       '--null <text>',
-      'CSV: this text without quotes is null, such as \\N; by default an empty field is omitted',
+      'CSV: this text is null, such as NA or \\N; by default an empty field is omitted; repeatable',
+      (text, before: readonly string[] | undefined) => [...(before ?? []), text],
     )
+    .option('--skip-lines <count>', 'CSV: the lines above the header, such as a title', wholeNumber(0, 1000))
+    .addOption(
+      new Option('--quotes <meaning>', 'CSV: whether quotes enclose fields, or are ordinary text').choices([
+        'csv',
+        'text',
+      ]),
+    )
+    .option('--trim', 'CSV: remove the spaces around fields')
+    .option('--unescape-formulas', 'CSV: remove the apostrophes that an export has put before formulas')
     .addOption(
       new Option('--dry-run', 'read the file and show the types of its columns, but write nothing').conflicts(
         'resume',
@@ -141,9 +152,21 @@ async function importFiles(files: readonly string[], options: ImportOptions, out
   if (types !== undefined && !json) output.note(columns(['column', 'type', 'from'], types));
   for (const { name, type, needsDecimal, source: from } of source.columns ?? []) {
     if (needsDecimal && type === 'string' && from !== 'option')
-      output.note(`${name} is read as text. To read it as numbers, choose --decimal . or --decimal ,`);
+      output.note(
+        `${formatField(name)} is read as text. To read it as numbers, choose --decimal . or --decimal ,`,
+      );
   }
-  const { generateKeys, null: nullMarker, delimiter, encoding, decimal } = options;
+  const {
+    generateKeys,
+    null: nullMarker,
+    delimiter,
+    encoding,
+    decimal,
+    skipLines,
+    quotes,
+    trim,
+    unescapeFormulas,
+  } = options;
   const target = { keyspace, keyspaceId: described?.id, keyScope: store.keyScope };
   const reading = {
     isMongoDb: format === 'mongodb' || undefined,
@@ -153,6 +176,10 @@ async function importFiles(files: readonly string[], options: ImportOptions, out
     delimiter,
     encoding,
     decimal,
+    skipLines,
+    quotes,
+    trim,
+    unescapeFormulas,
     columns: source.columns,
   };
   const checkpoint = isResumable ? new ImportCheckpoint(file, target, reading) : undefined;

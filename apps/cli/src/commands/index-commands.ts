@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterChange, type Indexes, type IndexInfo } from '@holdfast/client';
+import { formatField } from '@holdfast/io';
 import { type Command, InvalidArgumentError } from 'commander';
 import { ClusterError, EXIT } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
@@ -103,8 +104,8 @@ export function addIndexCommands(program: Command, output: Output): void {
         if (missing.length + foreign.length > 0) process.exitCode = EXIT.refused;
         if (options.json === true) return output.json(found);
         output.line(`${rows} rows and ${entries} entries compared`);
-        for (const key of missing) output.line(`missing\t${key}`);
-        for (const key of foreign) output.line(`foreign\t${key}`);
+        for (const key of missing) output.line(`missing\t${formatField(key)}`);
+        for (const key of foreign) output.line(`foreign\t${formatField(key)}`);
       }),
     );
 }

@@ -1,4 +1,5 @@
 import { join, resolve } from 'node:path';
+import { quoteForShell } from '@holdfast/io';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { columns } from '../columns.ts';
 import type { Output } from '../output.ts';
@@ -73,7 +74,7 @@ export function addInitCommand(program: Command, output: Output): void {
       });
       createSetupDirectory(directory, setup);
       print(setup);
-      output.note(`To use the cluster from this shell: . ${join(directory, SHELL_FILE)}`);
+      output.note(`To use the cluster from this shell: . ${quoteForShell(join(directory, SHELL_FILE))}`);
       output.note(
         `Keep ${join(directory, SETUP_FILE)} secret and off these machines: it has the keys of the authorities.`,
       );

@@ -5,6 +5,7 @@ import type { Command } from 'commander';
 import { type AdminOptions, adminOptions, openAdmin } from '../admin-connection.ts';
 import { ClusterError } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
+import { formatAdvice } from '../format-advice.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
 import type { HttpConnection } from '../http-connection.ts';
@@ -229,7 +230,7 @@ function formatAttention({ result }: Job): string {
     readonly attention?: RestoredBackup['attention'];
     readonly attention_count?: number;
   };
-  const items = attention.map(({ problem, command }) => `\n\n# ${problem}\n${command}`).join('');
+  const items = attention.map((item) => `\n\n${formatAdvice(item)}`).join('');
   const rest = count - attention.length;
   return rest > 0 ? `${items}\n\n# ${rest} more are in the log of the admin app.` : items;
 }

@@ -7,7 +7,7 @@ import { ClusterError } from '../cluster-error.ts';
 import { connectionOptions, type ConnectionOptions } from '../connection.ts';
 import { moment } from '../moment.ts';
 import type { Output } from '../output.ts';
-import { jsonRow, valueLine } from '../rows/json-row.ts';
+import { jsonRow, keyField, keyMember, valueLine } from '../rows/json-row.ts';
 import { ClientStore } from '../store/client-store.ts';
 import { READ_LEVELS, SCAN_LEVELS, type ReadLevel } from '../store/store.ts';
 import { STANDARD_INPUT, standardInput } from '../standard-input.ts';
@@ -165,12 +165,11 @@ export function addKeyCommands(program: Command, output: Output): void {
         end: readValueBytes(end),
       };
       for await (const row of store.scan(keyspace, { ...options, ...bounds })) {
-        const { key: _, ...shown } = jsonRow(row);
-        const key = row.key.toString();
+        const { keysOnly = false } = options;
         if (options.json === true)
-          output.json(options.keysOnly === true ? { key, revision: row.revision } : { key, ...shown });
-        else if (options.keysOnly === true) output.line(key);
-        else output.line(`${key}\t${valueLine(row.bytes, row.contentType)}`);
+          output.json(keysOnly ? { ...keyMember(row.key), revision: row.revision } : jsonRow(row));
+        else if (keysOnly) output.line(keyField(row.key));
+        else output.line(`${keyField(row.key)}\t${valueLine(row.bytes, row.contentType)}`);
       }
     });
 }

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import type { Election, HoldOptions, Lock } from '@holdfast/client';
+import { formatField } from '@holdfast/io';
 import { type Command, Option } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
 import { connectionOptions, type ConnectionOptions, openClient } from '../connection.ts';
@@ -113,7 +114,7 @@ async function showLeaders(
     if (json === true) return output.json(leader ? { token: leader.token, value: leader.value } : null);
     if (leader === undefined) return output.line('-');
     const { token, value } = leader;
-    output.line(`${token}\t${typeof value === 'string' ? value : JSON.stringify(value)}`);
+    output.line(`${token}\t${typeof value === 'string' ? formatField(value) : JSON.stringify(value)}`);
   };
   if (observe !== true) {
     const leader = await election.leader();

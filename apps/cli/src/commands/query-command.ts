@@ -11,7 +11,7 @@ import {
   sumOfChanges,
 } from '@holdfast/client';
 import { type Format, FORMATS } from '@holdfast/import';
-import { asError, assert, decodeFile } from '@holdfast/io';
+import { asError, assert, decodeFile, formatField } from '@holdfast/io';
 import { applyDefinition, isKeyspaceStatement, parseKeyspaceStatement } from '@holdfast/migrate';
 import { type Command, Option } from 'commander';
 import { describeRow } from '@holdfast/query';
@@ -31,6 +31,7 @@ import { type Output, OutputError } from '../output.ts';
 import { planText, ResultTable } from '../query/result-table.ts';
 import { resolveHistoryFile, StatementReader } from '../query/statement-reader.ts';
 import { DocumentWriter } from '../rows/document-writer.ts';
+import { rawOption } from '../rows/raw-option.ts';
 import { standardInput } from '../standard-input.ts';
 import { nonEmpty, UsageError } from '../usage-error.ts';
 import { type ReadOptions, reads } from './key-commands.ts';
@@ -38,6 +39,7 @@ import { type ReadOptions, reads } from './key-commands.ts';
 interface QueryOptions extends ConnectionOptions, ReadOptions {
   readonly idempotencyKey?: string;
   readonly format?: Format;
+  readonly raw?: boolean;
   readonly atomic: boolean;
   readonly cursor?: string;
   readonly encoding?: string;
@@ -79,6 +81,7 @@ export function addQueryCommand(program: Command, output: Output): void {
         .choices(FORMATS)
         .conflicts('json'),
     )
+    .addOption(rawOption())
     .action(async (text: string | undefined, parameters: readonly string[], options: QueryOptions) => {
       for (const [name, value] of [
         ['--idempotency-key', options.idempotencyKey],
@@ -139,6 +142,7 @@ class StatementPrinter {
   readonly #output: Output;
   /** A statement has left rows unchanged. */
   hasFailedRows = false;
+  #hasWritten = false;
 
   constructor(client: Client, options: QueryOptions, output: Output) {
     this.#client = client;
@@ -237,7 +241,7 @@ class StatementPrinter {
       idempotencyKey: idempotencyKey === undefined ? undefined : Buffer.from(idempotencyKey),
     };
     const table = new ResultTable();
-    const { format } = this.#options;
+    const { format, raw } = this.#options;
     let written = '';
     const flush = (): void => {
       // A terminal gets whole lines, without control characters.
@@ -247,10 +251,16 @@ class StatementPrinter {
     };
     using documents =
       format &&
-      new DocumentWriter(format, (more) => {
-        written += more;
-        if (written.length >= WRITE_CHARS) flush();
-      });
+      new DocumentWriter(
+        format,
+        (more) => {
+          // The results of a script are one file, with one byte order mark.
+          written += this.#hasWritten ? more.replace(/^\uFEFF/, '') : more;
+          this.#hasWritten = true;
+          if (written.length >= WRITE_CHARS) flush();
+        },
+        raw,
+      );
     let changes: ChangedRows | undefined;
     let { cursor } = this.#options;
     let rows = 0;
@@ -286,8 +296,9 @@ class StatementPrinter {
       ({ cursor } = page);
       if (cursor !== undefined) await this.#awaitOutput(changes, false);
     } while (cursor !== undefined && signal?.aborted !== true);
-    await documents?.end();
+    const remarks = (await documents?.end()) ?? [];
     flush();
+    for (const remark of remarks) this.#output.note(remark);
     // The rows of RETURNING are the whole output, as those of a SELECT are.
     if (changes !== undefined && rows === 0) this.#changes(changes);
     else if (this.#output.interactive) this.#output.note(formatCount(rows));
@@ -355,7 +366,7 @@ class StatementPrinter {
       this.#output.note(`${describeRow(key, keyspace)}: ${code}: ${detail}${owner}`);
     }
     if (failed > 0 && through !== undefined)
-      this.#output.note(`the statement has stopped after the key ${through}`);
+      this.#output.note(`the statement has stopped after the key ${formatField(through)}`);
   }
 }
 

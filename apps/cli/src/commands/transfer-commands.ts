@@ -19,7 +19,8 @@ import { ExportSource } from '../rows/export-source.ts';
 import { readTail } from '../rows/export-tail.ts';
 import { isRegularFile, STANDARD_STREAM } from '../rows/import-input.ts';
 import { findImportObstacle } from '../rows/keyspace-values.ts';
-import { formatHead, formatLine } from '../rows/row-format.ts';
+import { rawOption } from '../rows/raw-option.ts';
+import { createRowCsvWriter, formatLine } from '../rows/row-format.ts';
 import { ClientStore } from '../store/client-store.ts';
 import { type ReadLevel, type Row, SCAN_LEVELS } from '../store/store.ts';
 import { nonEmpty, UsageError } from '../usage-error.ts';
@@ -32,6 +33,7 @@ interface ExportOptions extends ConnectionOptions {
   readonly key?: string;
   readonly prefix?: string;
   readonly exact?: boolean;
+  readonly raw?: boolean;
   readonly consistency?: ReadLevel;
 }
 
@@ -56,6 +58,7 @@ export function addTransferCommands(program: Command, output: Output): void {
     )
     .option('--prefix <prefix>', 'only keys that begin with this')
     .option('--exact', 'every value as base64, so that not a byte of it changes')
+    .addOption(rawOption())
     .option('--resume', 'continue at the last key of the file')
     .addOption(
       new Option(
@@ -72,7 +75,16 @@ function transfer(command: Command): Command {
 }
 
 async function exportFile(file: string, options: ExportOptions, output: Output): Promise<void> {
-  const { keyspace, prefix, key, consistency, exact = false, resume = false, json = false } = options;
+  const {
+    keyspace,
+    prefix,
+    key,
+    consistency,
+    exact = false,
+    raw = false,
+    resume = false,
+    json = false,
+  } = options;
   const standard = file === STANDARD_STREAM;
   if (standard && resume) throw new UsageError('standard output cannot be resumed');
   const format = options.format ?? detectFormat(file);
@@ -85,7 +97,7 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
       `${file} exists; ${isResumable ? '--resume continues at its last key' : 'remove it, or name another file'}`,
     );
   if (resume && format === 'json') throw new UsageError('a JSON array cannot be resumed; NDJSON and CSV can');
-  const tail = exists ? await readTail(file, format) : undefined;
+  const tail = exists ? await readTail(file, format, raw) : undefined;
   const whole = { prefix: prefix === undefined ? undefined : Buffer.from(prefix) };
   const bounds = tail?.key === undefined ? whole : rest(tail.key, whole.prefix);
   await using store = await ClientStore.open(options);
@@ -102,7 +114,8 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
   // Rows that go to the terminal show the progress themselves, and a bar would overwrite them.
   const interactive = output.interactive && !(file === STANDARD_STREAM && process.stdout.isTTY);
   using progress = new Progress({ ...output, interactive }, 'export', 0, 'rows');
-  let text = (tail?.bytes ?? 0) === 0 && key === undefined ? formatHead(format) : '';
+  const csv = format === 'csv' && key === undefined ? createRowCsvWriter(raw) : undefined;
+  let text = (tail?.bytes ?? 0) === 0 ? (csv?.formatHeader() ?? '') : '';
   let rows = 0;
   let leased = 0;
   let lastKey: Buffer | undefined;
@@ -117,7 +130,8 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
     text += more;
     if (text.length >= WRITE_CHARS) flush();
   };
-  using documents = key !== undefined || format === 'json' ? new DocumentWriter(format, write) : undefined;
+  using documents =
+    key !== undefined || format === 'json' ? new DocumentWriter(format, write, raw) : undefined;
   try {
     // An eventual export rescues all that the remaining nodes have. The revision that their ranges have in common can be older.
     const snapshot = consistency !== 'eventual';
@@ -133,12 +147,13 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
       valuesOfKey = lastKey?.equals(row.key) === true ? valuesOfKey + 1 : 1;
       lastKey = row.key;
       if (valuesOfKey === 2) concurrentKeys++;
-      if (documents === undefined) write(formatLine(format, row, exact));
-      else documents.add(key === undefined ? formatLine(format, row, exact) : toDocument(row, key, format));
+      if (documents === undefined) write(formatLine(row, exact, csv));
+      else documents.add(key === undefined ? formatLine(row, exact) : toDocument(row, key, format));
       if (++rows % PROGRESS_ROWS === 0) progress.update(0, rows);
     }
-    await documents?.end();
+    const remarks = (await documents?.end()) ?? csv?.listRemarks() ?? [];
     flush();
+    for (const remark of remarks) output.note(remark);
     if (target !== undefined) fsyncSync(target);
     source?.remove();
   } catch (error) {

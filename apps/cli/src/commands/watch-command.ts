@@ -1,7 +1,7 @@
 import type { Command } from 'commander';
 import { connectionOptions, type ConnectionOptions } from '../connection.ts';
 import type { Output } from '../output.ts';
-import { keyMember, valueLine, valueMember } from '../rows/json-row.ts';
+import { keyField, keyMember, valueLine, valueMember } from '../rows/json-row.ts';
 import { ClientStore } from '../store/client-store.ts';
 import { wholeNumber } from '../usage-error.ts';
 
@@ -34,8 +34,8 @@ export function addWatchCommand(program: Command, output: Output): void {
         )) {
           const value = type === 'put' ? valueMember(bytes, contentType) : {};
           if (json) output.json({ type, ...keyMember(key), revision, resume, ...value });
-          else if (type === 'put') output.line(`put\t${key.toString()}\t${valueLine(bytes, contentType)}`);
-          else output.line(`${type}\t${key.toString()}`);
+          else if (type === 'put') output.line(`put\t${keyField(key)}\t${valueLine(bytes, contentType)}`);
+          else output.line(`${type}\t${keyField(key)}`);
           if (++seen >= limit) break;
         }
       } finally {

@@ -19,7 +19,7 @@ it('has the columns of the statement in their order, also those that no row has'
 it('keeps digits, and shows what would move lines or command the terminal', () => {
   const rows = ['{"n":12345678901234567890.10,"text":"a\\nb\\u001b[2J\\u009b"}'];
   expect(new ResultTable().page(rows)).toBe(
-    'n                        text\n12345678901234567890.10  a\\nb\\u001b[2J\\u009b',
+    'n                        text\n12345678901234567890.10  "a\\nb\\u001b[2J\\u009b"',
   );
 });
 

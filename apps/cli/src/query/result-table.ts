@@ -1,4 +1,5 @@
 import type { PlanStep } from '@holdfast/client';
+import { escapeControls, formatField } from '@holdfast/io';
 import { parseVerbatimJson } from '@holdfast/json';
 import { aligned } from '../columns.ts';
 
@@ -20,28 +21,20 @@ export class ResultTable {
     const cells = objects.map((object) =>
       heads.map((head) => formatCell(Object.hasOwn(object, head) ? object[head] : undefined)),
     );
-    return aligned(isNew ? [heads.map(visible), ...cells] : cells);
+    return aligned(isNew ? [heads.map(formatField), ...cells] : cells);
   }
 }
 
-/** A missing member is `-`. Text has no quotes. */
+/** A missing member is `-`. Ordinary text has no quotes. */
 function formatCell(value: unknown): string {
   if (value === undefined || value === '') return '-';
-  return typeof value === 'string' ? visible(value) : JSON.stringify(value);
-}
-
-/** Makes line ends and control characters visible, which the terminal would interpret, and lone surrogates. */
-function visible(text: string): string {
-  return text.replaceAll(/[\p{Cc}\p{Cs}]/gu, (character) => {
-    const escaped = JSON.stringify(character).slice(1, -1);
-    return escaped === character ? `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}` : escaped;
-  });
+  return typeof value === 'string' ? formatField(value) : JSON.stringify(value);
 }
 
 /** Formats a plan. Each step is above its input. */
 export function planText({ step, detail, estimatedRows, actual, from = [] }: PlanStep, indent = ''): string {
   const notes = [
-    ...(detail === undefined ? [] : [visible(detail)]),
+    ...(detail === undefined ? [] : [escapeControls(detail).replaceAll('\n', String.raw`\n`)]),
     ...(estimatedRows === undefined ? [] : [`about ${estimatedRows} rows`]),
     ...(actual === undefined
       ? []

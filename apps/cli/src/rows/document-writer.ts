@@ -1,32 +1,28 @@
 import { appendFileSync, createReadStream, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { type Format, listMembers, splitLines } from '@holdfast/import';
-import { stringify } from 'csv-stringify/sync';
+import { CsvWriter, type Format, listMembers, splitLines } from '@holdfast/import';
 import { UsageError } from '../usage-error.ts';
 
-/** Text that a CSV file has for a number or a boolean. As in JSON, `007` is none. */
-const LITERAL = /^(?:-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?|true|false)$/;
 /** In JSON text, only an escape can stand for half of a surrogate pair. */
 const SURROGATE_ESCAPE = /\\ud[89a-f]/i;
 /** Rows of CSV wait in memory up to this many characters, and beyond that in a temporary file. */
 const WAITING_CHARS = 4 * 1024 * 1024;
 
-function isLiteral(text: string): boolean {
-  return LITERAL.test(text);
-}
-
 /** Writes JSON objects as NDJSON, an array or CSV. Numbers keep their digits. */
 export class DocumentWriter implements Disposable {
   readonly #format: Format;
   readonly #write: (text: string) => void;
+  readonly #isRaw: boolean;
   #count = 0;
   /** The header of CSV has the members of all rows, so these are written at the end. */
   readonly #columns = new Set<string>();
   #waiting = '';
   #folder: string | undefined;
 
-  constructor(format: Format, write: (text: string) => void) {
+  /** @param isRaw see {@link CsvWriter} */
+  constructor(format: Format, write: (text: string) => void, isRaw = false) {
+    this.#isRaw = isRaw;
     this.#format = format;
     this.#write = write;
   }
@@ -57,21 +53,22 @@ export class DocumentWriter implements Disposable {
     this.#waiting = '';
   }
 
-  /** Completes the output after the last row. */
-  async end(): Promise<void> {
+  /** Completes the output after the last row. @returns remarks for the user */
+  async end(): Promise<readonly string[]> {
     if (this.#format === 'json') this.#write(this.#count === 0 ? '[]\n' : '\n]\n');
-    if (this.#columns.size === 0) return;
+    if (this.#columns.size === 0) return [];
     const columns = [...this.#columns];
-    this.#write(stringify([columns]));
+    const csv = new CsvWriter(columns, this.#isRaw);
+    this.#write(csv.formatHeader());
     const writeRow = (line: string): void => {
       const members = listMembers(line);
-      // Readers skip an empty line, which an empty field in the only column would be.
-      this.#write(`${columns.map((name) => formatCell(members?.get(name))).join() || '""'}\n`);
+      this.#write(csv.formatValues(columns.map((name) => members?.get(name))));
     };
     if (this.#folder !== undefined)
       for await (const line of splitLines(createReadStream(join(this.#folder, 'rows'), 'utf8')))
         writeRow(line);
     for (const line of this.#waiting.split('\n').slice(0, -1)) writeRow(line);
+    return csv.listRemarks();
   }
 
   [Symbol.dispose](): void {
@@ -81,16 +78,4 @@ export class DocumentWriter implements Disposable {
 
 function isIllFormedString(json: string): boolean {
   return json.startsWith('"') && SURROGATE_ESCAPE.test(json) && !(JSON.parse(json) as string).isWellFormed();
-}
-
-/** Null and missing values are empty. A string has quotes if an import would otherwise read it as something else. */
-function formatCell(json = 'null'): string {
-  if (json === 'null') return '';
-  if (isLiteral(json)) return json;
-  const text = json.startsWith('"') ? (JSON.parse(json) as string) : json;
-  return stringify([[text]], {
-    eof: false,
-    quoted: isLiteral(text) || /^(?:t|f|true|false)$/i.test(text),
-    quoted_empty: true,
-  });
 }

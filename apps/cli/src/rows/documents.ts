@@ -50,6 +50,9 @@ export function toDocument(
     throw new UsageError(
       `the row ${name} expires, which a plain document cannot say: export it without --key, or use holdfast query --format`,
     );
+  // An import takes these two names as `INSERT` does.
+  if (field === '_key' && ['_key', '_value'].some((member) => listMembers(text)?.has(member)))
+    return `{"_key":${name},"_value":${text}}`;
   // CSV has no paths: an import looks for a column with the whole name.
   const isColumn = format === 'csv';
   const stored = isColumn ? listMembers(text)?.get(field) : findField(text, field);

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream';
 import type { Format } from '@holdfast/import';
 import { decodeFileChunks } from '@holdfast/io';
 import { UsageError } from '../usage-error.ts';
-import { formatHead, readEntries } from './row-format.ts';
+import { createRowCsvWriter, readEntries } from './row-format.ts';
 
 /** The position from which an export continues. Its last key is written again, because it can have more values than the file has. */
 export interface ExportTail {
@@ -16,8 +16,8 @@ export interface ExportTail {
 const PIECE_BYTES = 64 * 1024;
 
 /** Finds the last key of an interrupted export. @throws UsageError. */
-export async function readTail(path: string, format: Format): Promise<ExportTail> {
-  return format === 'csv' ? tailOfCsv(path) : tailOfLines(path);
+export async function readTail(path: string, format: Format, isRaw = false): Promise<ExportTail> {
+  return format === 'csv' ? tailOfCsv(path, isRaw) : tailOfLines(path);
 }
 
 /** Every line break ends a row, so reading the end of the file is sufficient. */
@@ -33,16 +33,21 @@ async function tailOfLines(path: string): Promise<ExportTail> {
 }
 
 /** Quoted fields can contain line breaks, so the whole file must be read. */
-async function tailOfCsv(path: string): Promise<ExportTail> {
+async function tailOfCsv(path: string, isRaw: boolean): Promise<ExportTail> {
   const pieces: Buffer[] = [];
   for await (const piece of createReadStream(path) as AsyncIterable<Buffer>) pieces.push(piece);
   const whole = Buffer.concat(pieces);
   const ends = endsOfRecords(whole);
   const last = ends.at(-1) ?? 0;
-  if (last < Buffer.byteLength(formatHead('csv'))) return { key: undefined, bytes: 0 };
+  if (last < Buffer.byteLength(createRowCsvWriter(true).formatHeader())) return { key: undefined, bytes: 0 };
+  // Only the byte order mark tells whether the keys have apostrophes.
+  if (whole.toString('utf8', 0, 3).startsWith('\uFEFF') === isRaw)
+    throw new UsageError(
+      `${path} was written ${isRaw ? 'without' : 'with'} --raw, and must be resumed likewise`,
+    );
   let tail: ExportTail = { key: undefined, bytes: last };
   let rows = 0;
-  for await (const key of readKeys('csv', whole.subarray(0, last))) {
+  for await (const key of readKeys('csv', whole.subarray(0, last), !isRaw)) {
     if (tail.key?.equals(key) !== true) tail = { key, bytes: ends[rows] };
     rows++;
   }
@@ -52,8 +57,10 @@ async function tailOfCsv(path: string): Promise<ExportTail> {
   return tail;
 }
 
-async function* readKeys(format: Format, text: Buffer): AsyncGenerator<Buffer> {
-  for await (const row of readEntries(format, decodeFileChunks(Readable.from([text]), 'the export'))) {
+async function* readKeys(format: Format, text: Buffer, unescapeFormulas = false): AsyncGenerator<Buffer> {
+  for await (const row of readEntries(format, decodeFileChunks(Readable.from([text]), 'the export'), {
+    unescapeFormulas,
+  })) {
     if ('reason' in row) throw new UsageError(`one of the last lines is no row: ${row.reason}`);
     yield row.entry.key;
   }

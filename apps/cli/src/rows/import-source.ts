@@ -2,6 +2,7 @@ import {
   chooseColumns,
   type Column,
   type ColumnType,
+  type CsvDialect,
   type CsvOptions,
   FORMATS,
   fromExtendedJson,
@@ -27,7 +28,7 @@ export type ImportFormat = (typeof IMPORT_FORMATS)[number];
 const MONGODB_ADVICE = 'Convert it with --format mongodb, or store it unchanged with --format ndjson';
 
 /** The options that turn the records of a file into rows. */
-export interface SourceOptions extends Pick<CsvOptions, 'delimiter' | 'decimal'> {
+export interface SourceOptions extends CsvDialect, Pick<CsvOptions, 'decimal'> {
   readonly format: ImportFormat;
   /** The format was named, and not derived from the name of the file. */
   readonly isFormatGiven?: boolean;
@@ -38,7 +39,7 @@ export interface SourceOptions extends Pick<CsvOptions, 'delimiter' | 'decimal'>
   /** For CSV. */
   readonly type?: ReadonlyMap<string, ColumnType> | undefined;
   readonly strings?: boolean | undefined;
-  readonly null?: string | undefined;
+  readonly null?: readonly string[] | undefined;
 }
 
 /** @throws UsageError for options that do not go together */
@@ -48,9 +49,11 @@ export function checkSourceOptions(options: SourceOptions): void {
   if (hasDocuments && format === 'etcd') throw new UsageError('a dump of etcd has its own keys');
   if (format === 'dynamodb' && (generateKeys === true || (key?.length ?? 0) > 2))
     throw new UsageError('the key of an item is its partition key, and possibly its sort key');
-  const ofDialect = (['delimiter'] as const).find((name) => options[name] !== undefined);
+  const ofDialect = (['delimiter', 'skipLines', 'quotes', 'trim', 'unescapeFormulas'] as const).find(
+    (name) => options[name] !== undefined,
+  );
   if (ofDialect !== undefined && format !== 'csv')
-    throw new UsageError(`--${ofDialect} applies to --format csv`);
+    throw new UsageError(`--${ofDialect.replace(/[A-Z]/, '-$&').toLowerCase()} applies to --format csv`);
   const ofCsv = (['decimal', 'strings', 'type', 'null'] as const).find((name) => options[name] !== undefined);
   if (ofCsv !== undefined && !(hasDocuments && format === 'csv'))
     throw new UsageError(`--${ofCsv} applies to CSV with --key or --generate-keys`);
@@ -143,13 +146,6 @@ export class ImportSource {
   }
 }
 
-function toCsvOptions({
-  key,
-  type,
-  strings,
-  null: nullMarker,
-  delimiter,
-  decimal,
-}: SourceOptions): CsvOptions {
-  return { key, types: type, strings, nullMarker, delimiter, decimal };
+function toCsvOptions(options: SourceOptions): CsvOptions {
+  return { ...options, types: options.type, nullMarkers: options.null };
 }

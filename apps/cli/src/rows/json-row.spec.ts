@@ -6,7 +6,7 @@ import { parseVerbatimJson } from '@holdfast/json';
 import * as fc from 'fast-check';
 import { describe, expect, it } from 'vitest';
 import { toEntry, type JsonRow, jsonRow } from './json-row.ts';
-import { formatHead, formatLine, readEntries } from './row-format.ts';
+import { createRowCsvWriter, formatLine, readEntries } from './row-format.ts';
 
 const bytes = fc.oneof(
   fc.uint8Array({ maxLength: 40 }).map((array) => Buffer.from(array)),
@@ -45,6 +45,7 @@ async function through(format: Format, text: string, encoding: BufferEncoding = 
   for await (const row of readEntries(
     format,
     decodeFileChunks(Readable.from([Buffer.from(text, encoding)]), 'input'),
+    { unescapeFormulas: true },
   ))
     entries.push('entry' in row ? row.entry : expect.unreachable(row.reason));
   return entries;
@@ -66,7 +67,8 @@ describe('a row', () => {
   it.each(['ndjson', 'csv'] as const)('comes back from %s as it was', async (format) => {
     await fc.assert(
       fc.property(fc.array(row, { maxLength: 5 }), fc.boolean(), async (rows, exact) => {
-        const text = formatHead(format) + rows.map((one) => formatLine(format, one, exact)).join('');
+        const csv = format === 'csv' ? createRowCsvWriter(false) : undefined;
+        const text = (csv?.formatHeader() ?? '') + rows.map((one) => formatLine(one, exact, csv)).join('');
         const back = await through(format, text);
         expect(back).toHaveLength(rows.length);
         for (const [i, one] of rows.entries()) {

@@ -1,5 +1,6 @@
 import { isJsonType } from '@holdfast/client';
 import { parseTime } from '@holdfast/import';
+import { formatField } from '@holdfast/io';
 import { parseVerbatimJson } from '@holdfast/json';
 import type { Entry, Row } from '../store/store.ts';
 
@@ -45,12 +46,17 @@ export function valueMember(bytes: Buffer, contentType: string, exact = false): 
   return value === undefined ? { ...type, base64: bytes.toString('base64') } : { ...type, value };
 }
 
-/** Formats a value on one line: JSON and text without line breaks, other bytes as base64. */
+/** Formats a key as one field of a line. */
+export function keyField(key: Buffer): string {
+  const text = decodeText(key);
+  return text === undefined ? `base64url:${key.toString('base64url')}` : formatField(text);
+}
+
+/** Formats a value as one field of a line: JSON, text, or other bytes as base64. */
 export function valueLine(bytes: Buffer, contentType: string): string {
   const { value, text, base64 } = valueMember(bytes, contentType);
-  return value === undefined
-    ? (text?.replaceAll(/[\r\n]/g, ' ') ?? `base64:${base64}`)
-    : JSON.stringify(value);
+  if (value !== undefined) return JSON.stringify(value);
+  return text === undefined ? `base64:${base64}` : formatField(text);
 }
 
 export function jsonRow(

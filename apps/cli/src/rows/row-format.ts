@@ -1,6 +1,12 @@
-import { type CsvDialect, type Format, parseCsv, readJsonRecords, type Unreadable } from '@holdfast/import';
+import {
+  type CsvDialect,
+  CsvWriter,
+  type Format,
+  parseCsv,
+  readJsonRecords,
+  type Unreadable,
+} from '@holdfast/import';
 import { parseVerbatimJson } from '@holdfast/json';
-import { stringify } from 'csv-stringify/sync';
 import type { Entry, Row } from '../store/store.ts';
 import { UsageError } from '../usage-error.ts';
 import type { Numbered } from './import-rows.ts';
@@ -23,14 +29,13 @@ const JSON_MEMBERS: readonly (keyof JsonRow)[] = [
 const DOCUMENTS_HINT =
   'To import plain documents, name the field of their keys with --key; for other formats, see --format';
 
-/** The text before the first row. */
-export function formatHead(format: Format): string {
-  return format === 'csv' ? `${CSV_COLUMNS.join(',')}\n` : '';
+export function createRowCsvWriter(isRaw: boolean): CsvWriter {
+  return new CsvWriter(CSV_COLUMNS, isRaw);
 }
 
-/** Formats a row with its line end. @param exact encode all values as base64. */
-export function formatLine(format: Format, row: Row, exact: boolean): string {
-  if (format !== 'csv') return `${JSON.stringify(jsonRow(row, exact))}\n`;
+/** Formats a row with its line end: as JSON, or with a writer as CSV. @param exact encode all values as base64. */
+export function formatLine(row: Row, exact: boolean, csv?: CsvWriter): string {
+  if (csv === undefined) return `${JSON.stringify(jsonRow(row, exact))}\n`;
   const key = decodeText(row.key);
   // An import takes text without a content type for plain text.
   const value = exact || row.contentType === '' ? undefined : decodeText(row.bytes);
@@ -39,7 +44,7 @@ export function formatLine(format: Format, row: Row, exact: boolean): string {
       ? [row.key.toString('base64'), row.bytes.toString('base64'), row.contentType, 'base64']
       : [key, value, row.contentType, ''];
   const { expiresAtMs } = row;
-  return stringify([[...cells, expiresAtMs === undefined ? '' : new Date(expiresAtMs).toISOString()]]);
+  return csv.formatTexts([...cells, expiresAtMs === undefined ? '' : new Date(expiresAtMs).toISOString()]);
 }
 
 /** Parses the rows of a stream, each with its position in the input. A record of JSON that is too long is unreadable. @throws UsageError with the position. */
@@ -85,12 +90,12 @@ function parseObject(text: string): JsonRow {
   throw new RowError('it is not a JSON object');
 }
 
-async function* readCsv(input: AsyncIterable<string>, { delimiter }: CsvDialect) {
+async function* readCsv(input: AsyncIterable<string>, dialect: CsvDialect) {
   const columns = (names: string[]): string[] => {
     checkNames(names, CSV_COLUMNS, 'the column');
     return names;
   };
-  for await (const { record, line } of parseCsv<CsvRow>(input, { columns, delimiter })) {
+  for await (const { record, line } of parseCsv<CsvRow>(input, dialect, { columns })) {
     yield { entry: atLine(line, entryOfCsv, record), line };
   }
 }

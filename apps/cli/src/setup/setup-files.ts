@@ -2,6 +2,7 @@
 import { hash } from 'node:crypto';
 import { isIPv6 } from 'node:net';
 import { posix } from 'node:path';
+import { quoteForShell } from '@holdfast/io';
 import type { KeyedCertificate } from './certificates.ts';
 import { type ClusterSetup, createSecret, type Machine } from './cluster-setup.ts';
 import { findPort, type PortKind } from './ports.ts';
@@ -148,9 +149,7 @@ export function createShellScript(setup: ClusterSetup, directory: string): strin
   return toLines([
     // The token of another cluster would take precedence over the file.
     'unset HOLDFAST_TOKEN',
-    ...Object.entries(variables).map(
-      ([name, value]) => `export HOLDFAST_${name}='${value.replaceAll("'", `'\\''`)}'`,
-    ),
+    ...Object.entries(variables).map(([name, value]) => `export HOLDFAST_${name}=${quoteForShell(value)}`),
   ]);
 }
 

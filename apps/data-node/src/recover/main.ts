@@ -3,7 +3,7 @@ import { readFile, stat } from 'node:fs/promises';
 import { createInterface } from 'node:readline/promises';
 import { parseArgs } from 'node:util';
 import { loadMasterKeys, type MasterKeys, readKeySource } from '@holdfast/encryption';
-import { decodeFile, DiskError, Prng } from '@holdfast/io';
+import { decodeFile, DiskError, escapeControls, Prng } from '@holdfast/io';
 import { FileDisk, SystemClock, systemRandomSeed } from '@holdfast/io-node';
 import { nodeCodecs, storageKernels } from '@holdfast/lsm-node';
 import {
@@ -42,7 +42,7 @@ async function main(): Promise<void> {
   }
   // A directory and its own report are one disk.
   const plan = planRecovery([...new Map(reports.map((report) => [JSON.stringify(report), report])).values()]);
-  console.log(describePlan(plan));
+  console.log(escapeControls(describePlan(plan)));
   if (values['dry-run'] === true) return;
   if (directories.length === 0) throw new RecoveryError('name the data directory on this machine, too');
   if (values.yes !== true) await confirm();

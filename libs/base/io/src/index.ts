@@ -40,6 +40,7 @@ export {
   readWholeFile,
   replaceFile,
 } from './disk.ts';
+export { escapeControls, formatField, quoteForShell } from './escapes.ts';
 export { decodeFile, decodeFileChunks, EncodingError } from './file-text.ts';
 export { hashBytes } from './hash-bytes.ts';
 export {

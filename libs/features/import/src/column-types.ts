@@ -25,7 +25,7 @@ export interface Cell {
 }
 
 /** As in JSON. So `01067` and `+4930123456` are not inferred to be numbers. */
-const PLAIN_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d{1,14})?$/;
+export const PLAIN_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d{1,14})?$/;
 const ANY_NUMBER = /^(?:\+|(-))?(?=\.?\d)(\d*)(?:\.(\d*))?([eE][+-]?\d{1,14})?$/;
 /** Its point could separate decimals or thousands. */
 const AMBIGUOUS_NUMBER = /^[+-]?(?!0\.)\d{1,3}\.\d{3}$/;
@@ -34,7 +34,9 @@ const GROUPED_NUMBER = {
   '.': /^-?[1-9]\d{0,2}(?:,\d{3})+(?:\.\d+)?$/,
   ',': /^-?[1-9]\d{0,2}(?:[. \u00a0\u202f]\d{3})+(?:,\d+)?$/,
 };
-const PLAIN_BOOLEAN = /^(?:t|f|[tT]rue|[fF]alse|TRUE|FALSE)$/;
+/** What R, pandas, spreadsheets, databases and people write for a missing value. */
+export const MISSING_WORD = /^(?:|#?n\/?a|n\.a\.|nan|null|none|nil|\\N|[-–—.?]|--)$/i;
+export const PLAIN_BOOLEAN = /^(?:t|f|[tT]rue|[fF]alse|TRUE|FALSE)$/;
 const TIMESTAMP = /^(\d{4}-\d\d-\d\d)([ T])(\d\d:\d\d:\d\d)(\.\d+)?(Z|[+-]\d\d(?::?[0-5]\d){0,2})?$/;
 /** A bracket or a comma, an element in quotes, or one without. */
 const ARRAY_TOKEN = /[{},]|"((?:[^"\\]|\\.)*)"|[^{},"\\\s]+/sy;
@@ -79,42 +81,83 @@ export function normalizeNumber(text: string, decimal: DecimalSeparator | undefi
   return decimal === ',' && text.includes('.') ? '' : text.replace(decimal, '.');
 }
 
+/** What keeps a column from being numbers or booleans, which only the user can tell from text. */
+export interface Doubt {
+  readonly type: ColumnType;
+  readonly hasQuotes: boolean;
+  readonly hasSpaces: boolean;
+  /** Those that usually stand for a missing value. */
+  readonly words: readonly string[];
+}
+
+export interface Inferred {
+  /** Those that all cells have; the preferred one is first. */
+  readonly types: readonly ColumnType[];
+  /** That of the options, or the point if a cell such as `8.3` shows what it means in `9.185`. */
+  readonly decimal: DecimalSeparator | undefined;
+  /** The cells would be numbers if the options had a decimal separator. */
+  readonly needsDecimal: boolean;
+  readonly doubt: Doubt | undefined;
+}
+
 /** The types that all cells of a column have so far. */
 export class ColumnInference {
   #types: readonly ColumnType[] = COLUMN_TYPES.filter((type) => type !== 'number');
-  /** The values of the option `decimal` with which all cells are numbers. */
+  /** The values of the option `decimal` with which all cells are numbers, apart from quotes, spaces and missing values. */
   #decimals: readonly (DecimalSeparator | undefined)[] = [undefined, '.', ','];
-  #isEmpty = true;
+  /** Likewise. */
+  #hasBooleans = true;
+  #hasValue = false;
+  #hasQuotes = false;
+  #hasSpaces = false;
+  #hasAmbiguousPoint = false;
+  #hasDecimalPoint = false;
   #hasStructure = false;
   #hasArraySyntax = false;
+  readonly #words = new Set<string>();
 
   /** @param cell not null */
   add(cell: Cell): void {
-    this.#isEmpty = false;
-    this.#hasStructure ||= cell.text.startsWith('{') || cell.text.startsWith('[');
-    this.#hasArraySyntax ||= ARRAY_SYNTAX.test(cell.text);
-    if (this.#types.length > 1) this.#types = this.#types.filter((type) => looksLike(type, cell));
-    this.#decimals = this.#decimals.filter((decimal) =>
-      looksLike('number', { text: normalizeNumber(cell.text, decimal), isQuoted: cell.isQuoted }),
+    if (this.#types.length > 1) {
+      this.#hasStructure ||= cell.text.startsWith('{') || cell.text.startsWith('[');
+      this.#hasArraySyntax ||= ARRAY_SYNTAX.test(cell.text);
+      this.#types = this.#types.filter((type) => looksLike(type, cell));
+    }
+    if (this.#decimals.length === 0 && !this.#hasBooleans) return;
+    const text = cell.isQuoted ? cell.text : cell.text.trim();
+    this.#hasSpaces ||= text !== cell.text;
+    if (MISSING_WORD.test(text)) return void this.#words.add(text);
+    this.#hasValue = true;
+    this.#hasQuotes ||= cell.isQuoted;
+    this.#hasBooleans &&= PLAIN_BOOLEAN.test(text);
+    if (AMBIGUOUS_NUMBER.test(text)) this.#hasAmbiguousPoint = true;
+    else this.#hasDecimalPoint ||= text.includes('.');
+    this.#decimals = this.#decimals.filter((one) =>
+      PLAIN_NUMBER.test(one ? normalizeNumber(text, one) : text),
     );
   }
 
-  /** Whether the cells are numbers only if a decimal separator is given. */
-  get needsDecimal(): boolean {
-    return this.#decimals.length > 0 && !this.#decimals.includes(undefined);
-  }
-
-  /** The preferred one is first. */
-  listTypes(decimal: DecimalSeparator | undefined): readonly ColumnType[] {
-    if (this.#isEmpty) return ['string'];
+  conclude(given: DecimalSeparator | undefined): Inferred {
+    const [hasQuotes, hasSpaces, words] = [this.#hasQuotes, this.#hasSpaces, [...this.#words]];
+    const decimal = given ?? (this.#hasDecimalPoint && this.#decimals.includes(undefined) ? '.' : undefined);
+    const isNumber = this.#decimals.includes(decimal) && (decimal !== undefined || !this.#hasAmbiguousPoint);
+    const isClean = !hasQuotes && !hasSpaces && words.length === 0;
     // Digits in quotes are JSON too, but a column of them is text.
-    const types = this.#types.filter((type) => type !== 'json' || this.#hasStructure);
-    if (this.#decimals.includes(decimal)) return ['number', ...types];
-    return types[0] === 'string[]' && !this.#hasArraySyntax ? ['string', 'string[]'] : types;
+    let types = this.#types.filter((type) => type !== 'json' || this.#hasStructure);
+    if (!this.#hasValue) types = ['string'];
+    else if (isNumber && isClean) types = ['number', ...types];
+    else if (types[0] === 'string[]' && !this.#hasArraySyntax) types = ['string', 'string[]'];
+    const isDoubtful = this.#hasValue && !isClean && (isNumber || this.#hasBooleans);
+    return {
+      types,
+      decimal,
+      needsDecimal: given === undefined && !isNumber && this.#decimals.length > 0,
+      doubt: isDoubtful ? { type: isNumber ? 'number' : 'boolean', hasQuotes, hasSpaces, words } : undefined,
+    };
   }
 }
 
-/** Stricter than {@link convertCell}. Quotes mark a number or a boolean as text, as in an export. */
+/** Stricter than {@link convertCell}. A number or a boolean in quotes could be text. */
 function looksLike(type: ColumnType, { text, isQuoted }: Cell): boolean {
   if (type === 'number') return !isQuoted && PLAIN_NUMBER.test(text);
   if (type === 'boolean') return !isQuoted && PLAIN_BOOLEAN.test(text);

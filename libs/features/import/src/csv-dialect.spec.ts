@@ -24,7 +24,7 @@ describe.each([1, 1000])('CSV in chunks of %i bytes', (size) => {
     ['semicolons', '\ufeffa;b\r\n1;x,y\r\n', '{"a":1,"b":"x,y"}'],
     ['tabs and a quote', 'a\tb\n1\t5" disk', '{"a":1,"b":"5\\" disk"}'],
     ['a comma in a name', 'a|b, c\n1|2', '{"a":1,"b, c":2}'],
-    ['one column', '"a;b"\nx;y', '{"a;b":"x;y"}'],
+    ['one column', '"a;b"\n"x;y"', '{"a;b":"x;y"}'],
     ['a line with the delimiter', 'sep=:\r\na:b\r\n1:2\r\n3', '{"a":1,"b":2} !4'],
     ['a given delimiter', 'a;b\n1;2', '{"a;b":"1;2"}', { delimiter: ',' }],
     ['UTF-16', Buffer.from('\ufeffa\tb\r\né\t😀', 'utf16le'), '{"a":"é","b":"😀"}'],
@@ -34,7 +34,7 @@ describe.each([1, 1000])('CSV in chunks of %i bytes', (size) => {
     ['decimal commas', 'a;b\n1.234,50;19,99', '{"a":"1.234,50","b":"19,99"}'],
     ['semicolons and ambiguous numbers', 'a;b;c\n1.200;1,200;19.99', '{"a":"1.200","b":"1,200","c":19.99}'],
     ['commas and ambiguous numbers', 'a,b\n-1.200,"1,200"', '{"a":"-1.200","b":"1,200"}'],
-    ['one ambiguous number in a column', 'a\n1.200\n0.5', '{"a":"1.200"} {"a":"0.5"}'],
+    ['a number that shows what a point means', 'a\n1.200\n0.5', '{"a":1.200} {"a":0.5}'],
     [
       'separators in a column that must have numbers',
       'a;b\n12.000;1\n+1.200;1\n19,99;1\n5.5;1',
@@ -49,14 +49,8 @@ describe.each([1, 1000])('CSV in chunks of %i bytes', (size) => {
     ],
     [
       'a given decimal point',
-      'a;b;c;d\n1,5;1.234;1,234.5;"1.5"',
-      '{"a":"1,5","b":1.234,"c":1234.5,"d":"1.5"}',
-      { decimal: '.' },
-    ],
-    [
-      'a given decimal point, and strings in quotes',
-      'a,b\n1.125,"1,200"',
-      '{"a":1.125,"b":"1,200"}',
+      'a;b;c\n1,5;1.234;1,234.5',
+      '{"a":"1,5","b":1.234,"c":1234.5}',
       { decimal: '.' },
     ],
     [

@@ -9,43 +9,61 @@ const SAMPLE_CHARS = 64 * 1024;
 export interface CsvDialect {
   /** One character. Default: that of a first line such as `sep=;`, or else a comma, semicolon, tab or `|`, as in the header. */
   readonly delimiter?: string | undefined;
+  /** The lines above the header, such as a title. */
+  readonly skipLines?: number | undefined;
+  /** Whether quotes enclose fields. Default: `csv`, unless a quote in a file with tabs seems to enclose several rows. */
+  readonly quotes?: 'csv' | 'text' | undefined;
+  /** Spaces around fields are not a part of them. */
+  readonly trim?: boolean | undefined;
+  /** Removes the apostrophes that an export has put before formulas. */
+  readonly unescapeFormulas?: boolean | undefined;
 }
 
 interface Layout {
   readonly delimiter: string;
-  /** The length of a first line such as `sep=;`, by which programs tell Excel the delimiter. */
-  readonly preambleChars: number;
+  /** The skipped lines, and a line such as `sep=;`, by which programs tell Excel the delimiter. */
+  readonly preamble: string;
 }
 
 /**
  * Finds the delimiter in the beginning of a file. If the header has several, the one wins that gives the most records as many fields
- * as the header. The result does not depend on the sizes of the chunks.
+ * as the header. If it has none, it can be a title, so one that most records have wins. The result does not depend on the sizes of the chunks.
  *
- * @param isWhole the file ends after `text`
+ * @param isWhole the file ends after `head`
  * @returns undefined if more text is needed
  * @throws InputError if two delimiters fit equally well
  */
-export function detectLayout(text: string, isWhole: boolean, given: string | undefined): Layout | undefined {
+export function detectLayout(head: string, isWhole: boolean, dialect: CsvDialect): Layout | undefined {
+  const { delimiter: given, skipLines = 0, quotes } = dialect;
   if (given !== undefined && !/^[^"\r\n]$/u.test(given))
     throw new InputError('the delimiter must be one character other than a quote or a line break');
-  const isEnough = isWhole || text.length >= SAMPLE_CHARS;
-  const unquoted = text.slice(0, SAMPLE_CHARS).replaceAll(/"[^"]*"?/g, '_');
-  const [header = '', ...records] = unquoted.split(/[\r\n]+/).filter((line) => line !== '');
-  if (records.length === 0 && !isEnough) return undefined;
-  const preamble = /^("?)sep=([^"\r\n])\1(?:\r\n?|\n)/i.exec(text);
-  if (preamble !== null) return { delimiter: given ?? preamble[2], preambleChars: preamble[0].length };
-  const candidates = given === undefined ? DELIMITERS.filter((one) => header.includes(one)) : [given];
-  if (candidates.length <= 1) return { delimiter: candidates.at(0) ?? ',', preambleChars: 0 };
-  if (!isEnough) return undefined;
+  const isEnough = isWhole || head.length >= SAMPLE_CHARS;
+  const sample = head.slice(0, SAMPLE_CHARS);
+  const end = String.raw`(?:\r\n|\r(?=[^\n])|\n)`;
+  const found = new RegExp(`^(?:[^\r\n]*${end}){${skipLines}}(?:("?)sep=([^"\r\n])\\1${end})?`, 'i').exec(
+    sample,
+  );
+  if (found === null && !isEnough) return undefined;
+  if (found === null) throw new InputError(`the beginning of the file has no ${skipLines} lines to skip`);
+  const [preamble, named] = [found[0], given ?? found.at(2)];
+  const text = sample.slice(preamble.length);
+  const unquoted = quotes === 'text' ? text : text.replaceAll(/"[^"]*"?/g, '_');
+  const [header = '', ...records] = unquoted.split(/[\r\n]+/).filter((line) => line.trim() !== '');
+  const candidates = named === undefined ? DELIMITERS.filter((one) => header.includes(one)) : [named];
+  if (!isEnough && (records.length === 0 || candidates.length !== 1)) return undefined;
   // The last record of a sample can be cut off.
-  if (text.length >= SAMPLE_CHARS) records.pop();
+  if (head.length >= SAMPLE_CHARS) records.pop();
+  const isUsual = (one: string): boolean =>
+    2 * records.filter((line) => line.includes(one)).length > records.length;
+  if (candidates.length <= 1)
+    return { delimiter: candidates.at(0) ?? DELIMITERS.find(isUsual) ?? ',', preamble };
   const [best, second] = candidates
     .map((delimiter) => {
       const fields = header.split(delimiter).length;
       return { delimiter, fitting: records.filter((line) => line.split(delimiter).length === fields).length };
     })
     .sort((a, b) => b.fitting - a.fitting);
-  if (best.fitting > second.fitting) return { delimiter: best.delimiter, preambleChars: 0 };
+  if (best.fitting > second.fitting) return { delimiter: best.delimiter, preamble };
   throw new InputError(
     `the delimiter could be ${JSON.stringify(best.delimiter)} or ${JSON.stringify(second.delimiter)}; choose it with --delimiter`,
   );

@@ -16,8 +16,8 @@ async function read(fields: readonly string[], options: CsvOptions = {}): Promis
 it.each([
   [['10115', '01067'], 'string "10115" "01067"'],
   [['1', '', '-2.50', '1e+30', '12345678901234567890'], 'number 1 - -2.50 1e+30 12345678901234567890'],
-  [['1', 'NaN'], 'string "1" "NaN"'],
-  [['"1"', '"2"'], 'string "1" "2"'],
+  [['1', 'NaN', 'x'], 'string "1" "NaN" "x"'],
+  [['"01"', '"2"'], 'string "01" "2"'],
   [['t', 'f', 'True'], 'boolean true false true'],
   [['m', 'f'], 'string "m" "f"'],
   [['', ''], 'string - -'],
@@ -73,7 +73,7 @@ it.each<[object, readonly string[], string]>([
 
 it('takes the type of an option, and a marker for null', async () => {
   const types = new Map([['a', 'string' as const]]);
-  expect(await read(['1', '\\N', '"\\N"', ''], { types, nullMarker: '\\N' })).toBe(
+  expect(await read(['1', '\\N', '"\\N"', ''], { types, nullMarkers: ['\\N'] })).toBe(
     String.raw`string "1" null "\\N" ""`,
   );
   await expect(read([], { types: new Map([['b', 'json']]) })).rejects.toThrow('no column "b"');
@@ -81,8 +81,8 @@ it('takes the type of an option, and a marker for null', async () => {
 
 it.each<[string, CsvOptions, readonly string[]]>([
   ['a\nx\n\ny\n', {}, ['2 {"a":"x"}', '3 {}', '4 {"a":"y"}']],
-  ['\r\na\r\n\r\n1\r\n\r\n', { nullMarker: '' }, ['3 {"a":null}', '4 {"a":1}', '5 {"a":null}']],
-  ['a\n\n\\N\n', { nullMarker: '\\N' }, ['2 {"a":""}', '3 {"a":null}']],
+  ['\r\na\r\n\r\n1\r\n\r\n', { nullMarkers: [''] }, ['3 {"a":null}', '4 {"a":1}', '5 {"a":null}']],
+  ['a\n\n\\N\n', { nullMarkers: ['\\N'] }, ['2 {"a":""}', '3 {"a":null}']],
   ['\na,b\n\n1,2\n\n', {}, ['4 {"a":1,"b":2}']],
 ])('takes an empty line for a record only if there is one column: %j', async (csv, options, expected) => {
   const open = (): Readable => Readable.from([csv]);

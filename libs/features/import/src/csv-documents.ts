@@ -1,4 +1,5 @@
 /** CSV whose records are documents. Each column has one type. */
+import { quoteForShell } from '@holdfast/io';
 import { JsonType, type Schema } from '@holdfast/schema';
 import {
   type Cell,
@@ -7,8 +8,12 @@ import {
   type ColumnType,
   convertCell,
   type DecimalSeparator,
+  type Doubt,
+  type Inferred,
+  MISSING_WORD,
   normalizeNumber,
 } from './column-types.ts';
+import { formatTypeOption } from './csv-writer.ts';
 import { InputError, type Unreadable } from './input.ts';
 import type { JsonRecord } from './json-records.ts';
 import { type CsvRecord, parseCsv } from './parse-csv.ts';
@@ -23,18 +28,14 @@ export interface CsvOptions extends CsvDialect {
   readonly types?: ReadonlyMap<string, ColumnType> | undefined;
   /** All other columns are strings. */
   readonly strings?: boolean | undefined;
-  /** The text of a null, unless it has quotes. Default: the empty field. */
-  readonly nullMarker?: string | undefined;
+  /** The texts of a null. In a column of strings, quotes make them text. Default: the empty field. */
+  readonly nullMarkers?: readonly string[] | undefined;
   /** That of the keyspace. */
   readonly schema?: Schema | undefined;
 }
 
-export interface InferredColumn {
+export interface InferredColumn extends Inferred {
   readonly name: string;
-  /** Those that all its cells have; the preferred one is first. */
-  readonly types: readonly ColumnType[];
-  /** Its cells would be numbers if the options had a decimal separator. */
-  readonly needsDecimal: boolean;
 }
 
 export interface Column extends Omit<InferredColumn, 'types'> {
@@ -44,14 +45,35 @@ export interface Column extends Omit<InferredColumn, 'types'> {
   readonly keepsNull: boolean;
 }
 
+const EMPTY_FIELD = [''];
+const HEADER_ADVICE =
+  'If a title is above the header, omit its lines with --skip-lines; otherwise check --delimiter';
 const ALL_TYPES = Object.values(JsonType).reduce<number>((all, type) => all | type, 0);
 
-/** Chooses the type of each column: that of the options, or one that the schema allows and all cells have. @throws InputError */
+/** Chooses the type of each column: that of the options, or one that the schema allows and all cells have. @throws InputError, also for a column in doubt */
 export async function chooseColumns(
   input: AsyncIterable<string>,
   options: CsvOptions,
 ): Promise<readonly Column[]> {
-  return (await inferColumns(input, options)).map((column) => chooseColumn(column, options));
+  const columns = (await inferColumns(input, options)).map((column) => chooseColumn(column, options));
+  const doubts = columns.flatMap(({ name, doubt }) => {
+    if (doubt === undefined) return [];
+    const { type, hasQuotes, hasSpaces, words } = doubt;
+    const markers = words.length === 0 ? [] : [...words, ...(options.nullMarkers ?? EMPTY_FIELD)];
+    const remedy = [
+      ...(hasQuotes ? [formatTypeOption(name, type)] : []),
+      ...(hasSpaces ? ['--trim'] : []),
+      ...Array.from(new Set(markers), (word) => `--null ${quoteForShell(word)}`),
+    ];
+    return `the column ${JSON.stringify(name)} ${describeDoubt(doubt)}: add ${remedy.join(' ')}, or ${formatTypeOption(name, 'string')} if it is text`;
+  });
+  if (doubts.length > 0) throw new InputError(doubts.join('\n'));
+  return columns;
+}
+
+export function describeDoubt({ type, hasQuotes, hasSpaces, words }: Doubt): string {
+  const causes = [hasQuotes && 'quotes', hasSpaces && 'spaces', ...words.map((word) => JSON.stringify(word))];
+  return `would be ${type}s but for ${causes.filter(Boolean).join(' and ')}`;
 }
 
 /** The first half of {@link chooseColumns}, which reads the whole input. The key, the types and the schema do not change its result. @throws InputError */
@@ -61,24 +83,36 @@ export async function inferColumns(
 ): Promise<readonly InferredColumn[]> {
   let names: readonly string[] | undefined;
   let inferences: readonly ColumnInference[] = [];
-  for await (const { record: cells, delimiter } of readCells(input, options)) {
+  let [headerLine, fitting, misfits] = [0, 0, 0];
+  for await (const { record: cells, line, delimiter } of readCells(input, options)) {
     if (names === undefined) {
-      names = checkHeader(cells, options);
+      [names, headerLine] = [checkHeader(cells, options), line];
       inferences = names.map(() => new ColumnInference());
-    } else if (cells.length === names.length) {
+    } else if (findMisfit(cells, names) !== undefined) misfits++;
+    else {
+      if (!cells.every(isBlank)) fitting++;
       for (const [i, cell] of cells.entries()) {
-        if (isNull(cell, options)) continue;
-        // Quotes mark a number as text, unless its decimal separator is also the delimiter and requires them.
+        if (isNull(cell, 'string', options)) continue;
+        // A decimal separator that is also the delimiter requires the quotes.
         const needsQuotes = delimiter === options.decimal && cell.text.includes(delimiter);
         inferences[i].add(needsQuotes ? { ...cell, isQuoted: false } : cell);
       }
     }
   }
-  return (names ?? []).map((name, i) => ({
-    name,
-    types: inferences[i].listTypes(options.decimal),
-    needsDecimal: options.decimal === undefined && inferences[i].needsDecimal,
-  }));
+  if (misfits > fitting)
+    throw new InputError(
+      `most records do not fit the header ${JSON.stringify(names)} in line ${headerLine}. ${HEADER_ADVICE}`,
+    );
+  return (names ?? []).map((name, i) => ({ name, ...inferences[i].conclude(options.decimal) }));
+}
+
+/** A spreadsheet exports columns that have neither a name nor values, and pandas writes its index first and without a name. */
+function findMisfit(cells: readonly Cell[], names: readonly string[]): string | undefined {
+  if (cells.length !== names.length)
+    return `it has ${cells.length} fields, and the header has ${names.length}`;
+  for (let i = names.indexOf('', 1); i > 0; i = names.indexOf('', i + 1))
+    if (cells[i].text !== '') return `its field ${i + 1} has no name in the header`;
+  return undefined;
 }
 
 /** The JSON of each record, or why it has none. @param columns from {@link chooseColumns} for the same input */
@@ -88,24 +122,25 @@ export async function* readCsvRecords(
   options: CsvOptions,
 ): AsyncGenerator<JsonRecord | Unreadable> {
   const prefixes = columns.map(({ name }) => `${JSON.stringify(name)}:`);
-  const firstUnnamed = columns.findIndex(({ name }) => name === '');
+  const names = columns.map(({ name }) => name);
   const toRecord = (cells: readonly Cell[], line: number): JsonRecord | Unreadable => {
-    if (cells.length !== columns.length)
-      return { line, reason: `it has ${cells.length} fields, and the header has ${columns.length}` };
+    const reason = findMisfit(cells, names);
+    if (reason !== undefined) return { line, reason };
     const members: string[] = [];
-    for (const [i, { name, type, keepsNull }] of columns.entries()) {
-      // A spreadsheet exports columns that have neither a name nor values, and pandas writes its index without a name.
-      if (name === '' && cells[i].text === '' && (!cells[i].isQuoted || i !== firstUnnamed)) continue;
-      if (name === '' && i !== firstUnnamed)
-        return { line, reason: `its field ${i + 1} has no name in the header` };
-      const isMissing = isNull(cells[i], options);
-      const { text } = cells[i];
+    for (const [i, { name, type, decimal, keepsNull }] of columns.entries()) {
+      const { text, isQuoted } = cells[i];
+      if (name === '' && text === '' && (!isQuoted || i > 0)) continue;
+      const isMissing = isNull(cells[i], type, options);
       const json = isMissing
         ? 'null'
-        : convertCell(type, type === 'number' ? normalizeNumber(text, options.decimal) : text);
+        : convertCell(type, type === 'number' ? normalizeNumber(text, decimal) : text);
       if (json === undefined) {
-        const hasSeparator = type === 'number' && options.decimal === undefined && /\d[.,]\d/.test(text);
-        const hint = hasSeparator ? ': choose the decimal separator with --decimal' : '';
+        const hasSeparator = type === 'number' && decimal === undefined && /\d[.,]\d/.test(text);
+        const hint = hasSeparator
+          ? ': choose the decimal separator with --decimal'
+          : MISSING_WORD.test(text)
+            ? `: add --null ${quoteForShell(text)}`
+            : '';
         return { line, reason: `its field ${JSON.stringify(name)} is not of the type ${type}${hint}` };
       }
       if (keepsNull || !isMissing) members.push(prefixes[i] + json);
@@ -114,21 +149,17 @@ export async function* readCsvRecords(
   };
   let isHeader = true;
   for await (const { record, line } of readCells(input, options)) {
-    // A spreadsheet exports its empty rows. With generated keys, they are kept as rows of nulls.
-    const isBlank =
-      (options.key?.length ?? 0) > 0 && record.length > 1 && record.every(({ text }) => text === '');
-    if (!isHeader && !isBlank) yield toRecord(record, line);
+    if (!isHeader) yield toRecord(record, line);
     isHeader = false;
   }
 }
 
-/** The header and the records. An empty line is a record only if there is one column: that is how `COPY` writes its null. */
+/** The header and the records that are not blank. With one column, an empty line is a record: that is how `COPY` writes its null. */
 async function* readCells(
   input: AsyncIterable<string>,
-  { delimiter }: CsvDialect,
+  dialect: CsvDialect,
 ): AsyncGenerator<CsvRecord<readonly Cell[]>> {
-  const records = parseCsv<readonly Cell[]>(input, {
-    delimiter,
+  const records = parseCsv<readonly Cell[]>(input, dialect, {
     relax_column_count: true,
     skip_empty_lines: false,
     cast: (text, isQuoted): Cell => ({ text, isQuoted }),
@@ -136,23 +167,35 @@ async function* readCells(
   let columns: number | undefined;
   for await (const found of records) {
     const { record } = found;
-    if (columns !== 1 && record.length === 1 && record[0].text === '' && !record[0].isQuoted) continue;
+    if (columns !== 1 && record.every(isBlank)) continue;
     columns ??= record.length;
     yield found;
   }
 }
 
-function isNull({ text, isQuoted }: Cell, { nullMarker = '' }: CsvOptions): boolean {
-  return text === nullMarker && !isQuoted;
+function isBlank({ text, isQuoted }: Cell): boolean {
+  return (isQuoted ? text : text.trim()) === '';
+}
+
+function isNull(
+  { text, isQuoted }: Cell,
+  type: ColumnType,
+  { nullMarkers = EMPTY_FIELD }: CsvOptions,
+): boolean {
+  return (!isQuoted || type !== 'string') && nullMarkers.includes(text);
 }
 
 /** The second half of {@link chooseColumns}. */
-export function chooseColumn({ types: inferred, ...column }: InferredColumn, options: CsvOptions): Column {
+export function chooseColumn(
+  { types: inferred, doubt, ...rest }: InferredColumn,
+  options: CsvOptions,
+): Column {
+  const column = { ...rest, doubt: undefined };
   const { name } = column;
-  const { key = [], types, strings, nullMarker, schema } = options;
+  const { key = [], types, strings, nullMarkers, schema } = options;
   const allowed = schema?.findTypes([name]) ?? ALL_TYPES;
-  const keepsNull = allowed === ALL_TYPES ? nullMarker !== undefined : (allowed & JsonType.null) !== 0;
-  const chosen = types?.get(name) ?? (strings === true ? 'string' : undefined);
+  const keepsNull = allowed === ALL_TYPES ? nullMarkers !== undefined : (allowed & JsonType.null) !== 0;
+  const chosen = types?.get(name) ?? (strings === true || name === '_key' ? 'string' : undefined);
   if (chosen !== undefined) return { ...column, type: chosen, source: 'option', keepsNull };
   // A key is a string or a number.
   const usable = inferred.filter(
@@ -162,7 +205,14 @@ export function chooseColumn({ types: inferred, ...column }: InferredColumn, opt
     schema === undefined || allowed === ALL_TYPES
       ? []
       : COLUMN_TYPES.filter((type) => fits(type, schema, name));
-  if (fitting.length === 0) return { ...column, type: usable[0], source: 'inferred', keepsNull };
+  if (fitting.length === 0)
+    return {
+      ...column,
+      type: usable[0],
+      source: 'inferred',
+      keepsNull,
+      doubt: key.includes(name) && doubt?.type === 'boolean' ? undefined : doubt,
+    };
   // If no type suits all cells, the records with the others are refused. An array type also takes JSON.
   const type = usable.find(
     (one) => fitting.includes(one) && (one !== 'json' || (allowed & JsonType.object) !== 0),
@@ -188,7 +238,11 @@ function fits(type: ColumnType, schema: Schema, name: string): boolean {
 
 function checkHeader(cells: readonly Cell[], { key = [], types = new Map() }: CsvOptions): readonly string[] {
   const names = new Set<string>();
-  for (const { text } of cells) {
+  for (const { text, isQuoted } of cells) {
+    if (!isQuoted && text !== text.trim())
+      throw new InputError(
+        `the header has spaces around the name ${JSON.stringify(text)}; remove those around all fields with --trim, or omit a title with --skip-lines`,
+      );
     if (text !== '' && names.has(text))
       throw new InputError(`the header has the column ${JSON.stringify(text)} twice`);
     names.add(text);
@@ -196,6 +250,6 @@ function checkHeader(cells: readonly Cell[], { key = [], types = new Map() }: Cs
   const absent = [...key, ...types.keys()].find((name) => !names.has(name));
   if (absent === undefined) return cells.map(({ text }) => text);
   throw new InputError(
-    `the header has no column ${JSON.stringify(absent)}; its columns are ${JSON.stringify([...names])}`,
+    `the header has no column ${JSON.stringify(absent)}; its columns are ${JSON.stringify([...names])}. ${HEADER_ADVICE}`,
   );
 }

@@ -1,5 +1,5 @@
 /** Files of plain documents, in which fields have the key. */
-import { utf8 } from '@holdfast/io';
+import { quoteForShell, utf8 } from '@holdfast/io';
 import { findJsonProblem } from '@holdfast/json';
 import type { Unreadable } from './input.ts';
 import { type JsonRecord, listMembers } from './json-records.ts';
@@ -25,6 +25,7 @@ export async function* toDocuments(
   records: AsyncIterable<JsonRecord | Unreadable>,
   rule: KeyRule,
 ): AsyncGenerator<KeyedDocument | Unreadable> {
+  const isResult = 'fields' in rule && rule.fields.join() === '_key';
   let count = 0;
   for await (const record of records) {
     count++;
@@ -36,13 +37,28 @@ export async function* toDocuments(
     const bytes = utf8(text);
     const problem = findJsonProblem(bytes);
     if (problem !== undefined) {
-      yield { line, reason: `it is not valid JSON: ${problem}` };
+      yield {
+        line,
+        reason: `it is not valid JSON: ${problem}${count === 1 && !text.startsWith('{') ? '; for CSV, add --format csv' : ''}`,
+      };
       continue;
     }
     const key =
       'prefix' in rule ? rule.prefix + count.toString(16).padStart(12, '0') : composeKey(text, rule.fields);
-    yield typeof key === 'string' ? { line, key, text, bytes } : { line, ...key };
+    if (typeof key !== 'string') yield { line, ...key };
+    else if (isResult) yield toStored(line, key, text);
+    else yield { line, key, text, bytes };
   }
+}
+
+/** As in `INSERT`, the column `_key` is not a member, and `_value` is the whole value. */
+function toStored(line: number, key: string, row: string): KeyedDocument {
+  const members = [...(listMembers(row) ?? [])].filter(([name]) => name !== '_key');
+  const text =
+    members.length === 1 && members[0][0] === '_value'
+      ? members[0][1]
+      : `{${members.map(([name, json]) => `${JSON.stringify(name)}:${json}`).join()}}`;
+  return { line, key, text, bytes: utf8(text) };
 }
 
 /** Several fields are joined by slashes. Their own slashes are escaped as in a URL, so that different values give different keys. */
@@ -66,7 +82,7 @@ function describeKeyProblem(field: string, value = ''): string {
   const paths = members.map((name) => `${field}.${name}`).join();
   return paths === '' || paths.length > SUGGESTION_CHARS_MAX
     ? `${field} must be a number or a string that is not empty`
-    : `${field} is an object, so name its members as the fields of the key: --key ${paths}`;
+    : `${field} is an object, so name its members as the fields of the key: --key ${quoteForShell(paths)}`;
 }
 
 /** The JSON text of a field. A member with the whole name takes precedence over a path. */

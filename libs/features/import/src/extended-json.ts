@@ -1,50 +1,62 @@
 /** The output of `mongoexport`: MongoDB Extended JSON, version 2, in its relaxed and its canonical mode. */
-import { decodeUtf8, fromBase64, toHex, utf8 } from '@holdfast/io';
+import { base64 as toBase64, decodeUtf8, fromBase64, toHex, utf8 } from '@holdfast/io';
 import { Char, findEnd, findJsonProblem, skipSpace, visitItems } from '@holdfast/json';
 import { InputError, type Unreadable } from './input.ts';
 import type { JsonRecord } from './json-records.ts';
+import { parseTime } from './parse-time.ts';
 
-const JSON_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?$/;
-const UUID_SUBTYPE = 4;
 const UUID_BYTES = 16;
 
-/** Returns the plain JSON for the content of a wrapper, which is already plain itself; undefined if there is none. */
+/** Returns the plain JSON for the content of a wrapper, which is already plain itself; undefined if it has another form. */
 type Unwrap = (json: string) => string | undefined;
 
-const toText: Unwrap = (json) => (json.startsWith('"') ? json : undefined);
-const toNumber: Unwrap = (json) => (JSON_NUMBER.test(json.slice(1, -1)) ? json.slice(1, -1) : undefined);
+/** For content that is kept. */
+const matching =
+  (form: RegExp): Unwrap =>
+  (json) =>
+    form.test(json) ? json : undefined;
+
+const toNumber: Unwrap = (json) => /^"(-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?)"$/.exec(json)?.[1];
+
+function toInteger(bits: number, json: string): string | undefined {
+  const digits = /^"(-?(?:0|[1-9]\d{0,18}))"$/.exec(json)?.[1];
+  return digits !== undefined && BigInt.asIntN(bits, BigInt(digits)) === BigInt(digits) ? digits : undefined;
+}
 
 /** Always with milliseconds, which `mongoexport` omits if they are zero, so that the texts sort like the times. */
 const toTime: Unwrap = (json) => {
-  const time: unknown = JSON.parse(json);
-  const date = new Date(typeof time === 'string' || typeof time === 'number' ? time : Number.NaN);
-  return Number.isNaN(date.getTime()) ? undefined : JSON.stringify(date);
+  const text = json.slice(1, -1).replace(/([+-]\d\d)(\d\d)$/, '$1:$2');
+  const date = new Date(/^-?\d+$/.test(json) ? Number(json) : parseTime(text));
+  return Number.isNaN(date.getTime()) || /\.\d{3,}[1-9]/.test(text) ? undefined : JSON.stringify(date);
 };
 
 const toBinary: Unwrap = (json) => {
-  const { base64, subType } = (JSON.parse(json) ?? {}) as Readonly<Record<string, unknown>>;
-  if (typeof base64 !== 'string') return undefined;
-  const bytes = Number(subType) === UUID_SUBTYPE ? fromBase64(base64) : undefined;
-  if (bytes?.length !== UUID_BYTES) return JSON.stringify(base64);
+  const { base64, subType, ...others } = (JSON.parse(json) ?? {}) as Readonly<Record<string, unknown>>;
+  if (typeof base64 !== 'string' || typeof subType !== 'string' || Object.keys(others).length > 0)
+    return undefined;
+  const bytes = fromBase64(base64);
+  if (!/^[\da-f]{1,2}$/i.test(subType) || toBase64(bytes) !== base64) return undefined;
+  if (!/^0?4$/.test(subType)) return JSON.stringify(base64);
+  if (bytes.length !== UUID_BYTES) return undefined;
   return JSON.stringify(toHex(bytes).replace(/^(.{8})(.{4})(.{4})(.{4})/, '$1-$2-$3-$4-'));
 };
 
 /** By the name of the only member of a wrapper. */
 const WRAPPERS: ReadonlyMap<string, Unwrap> = new Map(
   Object.entries<Unwrap>({
-    $oid: toText,
-    $uuid: toText,
-    $symbol: toText,
-    $code: toText,
-    $numberInt: toNumber,
-    $numberLong: toNumber,
+    $oid: matching(/^"[\da-f]{24}"$/i),
+    $uuid: matching(/^"[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}"$/i),
+    $symbol: matching(/^"/),
+    $code: matching(/^"/),
+    $numberInt: (json) => toInteger(32, json),
+    $numberLong: (json) => toInteger(64, json),
     $numberDouble: toNumber,
     $numberDecimal: toNumber,
     $date: toTime,
     $binary: toBinary,
-    $timestamp: (json) => json,
-    $regularExpression: (json) => json,
-    $undefined: () => 'null',
+    $timestamp: matching(/^\{(?:"t":\d+,"i":\d+|"i":\d+,"t":\d+)\}$/),
+    $regularExpression: matching(/^\{(?:"pattern":".*","options":"\w*"|"options":"\w*","pattern":".*")\}$/s),
+    $undefined: (json) => (json === 'true' ? 'null' : undefined),
     $minKey: () => undefined,
     $maxKey: () => undefined,
     $dbPointer: () => undefined,
@@ -109,8 +121,13 @@ function toPlain(json: Uint8Array, start: number): readonly [text: string, end: 
   });
   if (json[start] === Char.openArray) return [`[${items.map(([, text]) => text).join()}]`, end];
   const object = `{${items.map((member) => member.join(':')).join()}}`;
-  const unwrap = items.length === 1 ? WRAPPERS.get(items[0][0] ?? '') : undefined;
-  const plain = unwrap === undefined ? object : unwrap(items[0][1]);
-  if (plain === undefined) throw new NoJsonValueError(`JSON has no value for ${object.slice(0, 100)}`);
+  // Only code has a further member, its scope, and then stays an object.
+  if (items.every(([name = '']) => !WRAPPERS.has(name) || (name === '"$code"' && items.length > 1)))
+    return [object, end];
+  const plain = items.length === 1 ? WRAPPERS.get(items[0][0] ?? '')?.(items[0][1]) : undefined;
+  if (plain === undefined)
+    throw new NoJsonValueError(
+      `${object.slice(0, 100)} is not valid Extended JSON, or JSON has no such value`,
+    );
   return [plain, end];
 }

@@ -4,6 +4,7 @@ export {
   chooseColumns,
   type Column,
   type CsvOptions,
+  describeDoubt,
   inferColumns,
   type InferredColumn,
   readCsvRecords,
@@ -28,6 +29,7 @@ export {
 } from './input.ts';
 export { type JsonRecord, listMembers, readJsonRecords, splitArray } from './json-records.ts';
 export type { CsvDialect } from './csv-dialect.ts';
+export { CsvWriter } from './csv-writer.ts';
 export { parseCsv } from './parse-csv.ts';
 export { parseTime } from './parse-time.ts';
 export { splitLines } from './split-lines.ts';

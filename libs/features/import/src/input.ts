@@ -19,9 +19,9 @@ export function detectFormat(path: string): Format {
   return FORMATS.find((format) => path.toLowerCase().replace(/\.gz$/, '').endsWith(`.${format}`)) ?? 'ndjson';
 }
 
-/** Like {@link detectFormat}, with the extension `.tsv`, which exports do not write. */
+/** Like {@link detectFormat}, with the extensions of files with tabs, which exports do not write. */
 export function detectImportFormat(path: string): Format {
-  return /\.tsv(?:\.gz)?$/i.test(path) ? 'csv' : detectFormat(path);
+  return /\.(?:tsv|tab|txt)(?:\.gz)?$/i.test(path) ? 'csv' : detectFormat(path);
 }
 
 export async function* prepend<T>(first: T, rest: AsyncIterable<T>): AsyncGenerator<T> {

@@ -1,12 +1,13 @@
 import { CsvError, type Options, parse } from 'csv-parse';
 import { type CsvDialect, detectLayout } from './csv-dialect.ts';
+import { unescapeFormula } from './csv-writer.ts';
 import { InputError, prepend } from './input.ts';
 
 /** Longest record of CSV in an imported file, in bytes. A longer one stops the import. */
 const CSV_RECORD_BYTES_MAX = 4 * 1024 * 1024;
+const QUOTES_ADVICE = 'Add --quotes text if quotes are ordinary characters in this file';
 
-interface ParseOptions
-  extends CsvDialect, Pick<Options, 'columns' | 'relax_column_count' | 'skip_empty_lines'> {
+interface ParseOptions extends Pick<Options, 'columns' | 'relax_column_count' | 'skip_empty_lines'> {
   readonly cast?: (text: string, isQuoted: boolean) => unknown;
 }
 
@@ -25,6 +26,7 @@ export interface CsvRecord<T> {
  */
 export async function* parseCsv<T>(
   input: AsyncIterable<string>,
+  dialect: CsvDialect,
   options: ParseOptions,
 ): AsyncGenerator<CsvRecord<T>> {
   const texts = input[Symbol.asyncIterator]();
@@ -32,13 +34,14 @@ export async function* parseCsv<T>(
     for (let head = ''; ;) {
       const next = await texts.next();
       if (next.done !== true) head += next.value;
-      const layout = detectLayout(head, next.done === true, options.delimiter);
+      const layout = detectLayout(head, next.done === true, dialect);
       if (layout === undefined) continue;
-      const { delimiter, preambleChars } = layout;
+      const { delimiter, preamble } = layout;
       return yield* parseText<T>(
-        prepend(head.slice(preambleChars), { [Symbol.asyncIterator]: () => texts }),
-        { ...options, delimiter },
-        Math.sign(preambleChars),
+        prepend(head.slice(preamble.length), { [Symbol.asyncIterator]: () => texts }),
+        { ...dialect, delimiter },
+        options,
+        countLineEnds(preamble),
       );
     }
   } finally {
@@ -49,7 +52,8 @@ export async function* parseCsv<T>(
 /** @param skippedLines the lines of the file before the text */
 async function* parseText<T>(
   texts: AsyncIterable<string>,
-  { cast = (text) => text, ...options }: ParseOptions & { readonly delimiter: string },
+  { delimiter, quotes, trim = false, unescapeFormulas }: CsvDialect & { readonly delimiter: string },
+  { cast = (text) => text, ...options }: ParseOptions,
   skippedLines: number,
 ): AsyncGenerator<CsvRecord<T>> {
   // Inside of quotes, the parser counts CRLF as two lines.
@@ -57,21 +61,31 @@ async function* parseText<T>(
   /** The lines up to the end of the last record or the header, without the empty ones between records. */
   let recordLines = skippedLines + (options.columns === undefined ? 0 : 1);
   const records: CsvRecord<T>[] = [];
+  const hasTabs = delimiter === '\t';
   const parser = parse({
     skip_empty_lines: true,
     ...options,
+    delimiter,
+    trim,
+    quote: quotes === 'text' ? false : '"',
     // The media type text/tab-separated-values has no quoting, so a field can have a single quote character.
-    relax_quotes: options.delimiter === '\t',
+    relax_quotes: hasTabs,
     max_record_size: CSV_RECORD_BYTES_MAX,
     // By default, the first line end is the only one, and any other becomes a part of a field.
     record_delimiter: ['\r\n', '\n', '\r'],
-    cast(text, { quoting }) {
-      if (quoting) surplusLines += text.split('\r\n').length - 1;
-      return cast(text, quoting);
+    cast(text, { quoting, lines }) {
+      if (quoting && /[\r\n]/.test(text)) {
+        surplusLines += text.split('\r\n').length - 1;
+        if (hasTabs && quotes === undefined && text.includes('\t'))
+          throw new InputError(
+            `line ${lines - surplusLines - countLineEnds(text)}: a field begins with a quote that encloses tabs and further lines. ${QUOTES_ADVICE}, or --quotes csv if that is one field`,
+          );
+      }
+      return cast(unescapeFormulas === true ? unescapeFormula(text) : text, quoting);
     },
     on_record(record, { lines, empty_lines: emptyLines }) {
       recordLines = lines - surplusLines - emptyLines;
-      records.push({ record: record as T, line: lines - surplusLines, delimiter: options.delimiter });
+      records.push({ record: record as T, line: lines - surplusLines, delimiter });
       return null;
     },
   });
@@ -80,19 +94,21 @@ async function* parseText<T>(
     parser.on('error', resolve).on('end', resolve).resume(),
   );
   const check = (error: Error | null | undefined): void => {
-    if (error instanceof CsvError && error.code === 'CSV_MAX_RECORD_SIZE') {
-      const line = recordLines + parser.info.empty_lines + 1;
+    if (!error) return;
+    if (!(error instanceof CsvError)) throw error;
+    const line = recordLines + parser.info.empty_lines + 1;
+    if (error.code === 'CSV_MAX_RECORD_SIZE') {
       const limit = CSV_RECORD_BYTES_MAX.toLocaleString('en-US');
       throw new InputError(`line ${line}: the record has more than ${limit} bytes, or a quote is not closed`);
     }
-    if (error instanceof CsvError && error.code === 'INVALID_OPENING_QUOTE')
+    if (error.code === 'CSV_QUOTE_NOT_CLOSED')
+      throw new InputError(`line ${line}: a quote is not closed. ${QUOTES_ADVICE}`);
+    if (error.code === 'INVALID_OPENING_QUOTE')
       throw new InputError(
-        `line ${parser.info.lines - surplusLines}: a field has a quote, but does not begin with one: put the field in quotes and double those inside it, or write "007" for a formula such as ="007"`,
+        `line ${parser.info.lines - surplusLines}: a field has a quote, but does not begin with one. ${QUOTES_ADVICE}, or --trim if spaces precede it, or write "007" for a formula such as ="007"`,
       );
-    if (error)
-      throw new InputError(
-        error.message.replace(/(?<= line )\d+/, (line) => String(Number(line) - surplusLines)),
-      );
+    const message = error.message.replace(/(?<= line )\d+/, (one) => String(Number(one) - surplusLines));
+    throw new InputError(error.code.endsWith('_QUOTE') ? `${message}. ${QUOTES_ADVICE}` : message);
   };
   for await (const text of texts) {
     check(await new Promise((resolve) => parser.write(text, resolve)));
@@ -101,4 +117,8 @@ async function* parseText<T>(
   parser.end();
   check(await ended);
   yield* records;
+}
+
+function countLineEnds(text: string): number {
+  return text.split(/\r\n?|\n/).length - 1;
 }

@@ -19,7 +19,7 @@ export function ImportButton({ file }: FileProps) {
         ref={picker}
         type="file"
         hidden
-        accept=".csv,.tsv,.json,.ndjson,.jsonl,.gz"
+        accept=".csv,.tsv,.tab,.txt,.json,.ndjson,.jsonl,.gz"
         onChange={({ currentTarget }) => {
           file.value = currentTarget.files?.[0];
           // The same file can be chosen again.

@@ -4,6 +4,7 @@ import {
   type ColumnType,
   createKeyPrefix,
   type CsvOptions,
+  describeDoubt,
   inferColumns,
   type InferredColumn,
   type KeyedDocument,
@@ -33,16 +34,22 @@ const SAMPLED = 100;
 const PREVIEWED = 3;
 const REFUSALS_SHOWN = 20;
 const REFUSALS_KEPT = 100_000;
-const LIKELY_KEY = /^(?:_?id|key|uuid)$/i;
+const LIKELY_KEY = /^(?:_?id|_?key|uuid)$/i;
 
 const DIALECT_CHOICES = [
   ['delimiter', 'Delimiter', [',', ';', '\t', '|']],
+  ['quotes', 'Quotes', ['csv', 'text']],
   ['decimal', 'Decimal separator', ['.', ',']],
   [
     'encoding',
     'Encoding',
     ['windows-1252', 'windows-1250', 'windows-1251', 'macintosh', 'shift_jis', 'gbk', 'utf-16le'],
   ],
+] as const;
+
+const DIALECT_SWITCHES = [
+  ['trim', 'Remove spaces around fields'],
+  ['unescapeFormulas', 'Remove apostrophes before formulas'],
 ] as const;
 
 interface ImportDialogProps {
@@ -226,6 +233,15 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
   const numbersAsText = (plan.csv?.columns ?? []).filter(
     ({ needsDecimal, type, source }) => needsDecimal && type === 'string' && source !== 'option',
   );
+  const doubts = (plan.csv?.columns ?? []).flatMap(({ name, doubt }) =>
+    doubt === undefined ? [] : [`${name} ${describeDoubt(doubt)}`],
+  );
+  const nullWords = reading.nullMarkers?.filter((word) => word !== '') ?? [];
+  const isEmptyNull = reading.nullMarkers?.includes('') ?? false;
+  const setNulls = (words: readonly string[], withEmpty: boolean): void => {
+    const all = withEmpty ? [...words, ''] : words;
+    csvOptions.value = { ...reading, nullMarkers: all.length > 0 ? all : undefined };
+  };
   const documents = records.map((record) => ('text' in record ? splitMembers(record.text) : undefined));
   return (
     <Modal title={title} isWide onClose={onClose}>
@@ -277,11 +293,16 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
                     <>
                       <select
                         aria-label={`Type of ${name}`}
-                        value={plan.csv.columns[i].type}
+                        value={plan.csv.columns[i].doubt === undefined ? plan.csv.columns[i].type : ''}
                         onChange={({ currentTarget }) =>
                           (types.value = new Map(types.value).set(name, currentTarget.value as ColumnType))
                         }
                       >
+                        {plan.csv.columns[i].doubt !== undefined && (
+                          <option value="" disabled>
+                            choose
+                          </option>
+                        )}
                         {COLUMN_TYPES.map((type) => (
                           <option key={type}>{type}</option>
                         ))}
@@ -299,6 +320,11 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
             ]}
           />
         </div>
+      )}
+      {doubts.length > 0 && (
+        <p class="cost costly" role="alert">
+          {doubts.join('; ')}. Choose the type of such a column, or the matching option below.
+        </p>
       )}
       {numbersAsText.length > 0 && (
         <p class="cost costly">
@@ -334,17 +360,56 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
           </label>
         )}
         {isCsv(file) && (
-          <label>
-            Text for null
-            <input
-              size={6}
-              placeholder="empty"
-              spellcheck={false}
-              onChange={({ currentTarget }) =>
-                (csvOptions.value = { ...reading, nullMarker: currentTarget.value || undefined })
-              }
-            />
-          </label>
+          <>
+            <label title="Separate several words by spaces.">
+              Text for null
+              <input
+                size={6}
+                placeholder="empty"
+                spellcheck={false}
+                onChange={({ currentTarget }) =>
+                  setNulls(currentTarget.value.match(/\S+/g) ?? [], isEmptyNull)
+                }
+              />
+            </label>
+            <label>
+              <input
+                type="checkbox"
+                checked={isEmptyNull}
+                onChange={() => setNulls(nullWords, !isEmptyNull)}
+              />
+              Store empty fields as null
+            </label>
+            <label>
+              Skip lines
+              <input
+                type="number"
+                min={0}
+                max={1000}
+                placeholder="0"
+                onChange={({ currentTarget }) => {
+                  chosenKey.value = undefined;
+                  csvOptions.value = {
+                    ...reading,
+                    skipLines: currentTarget.validity.valid ? Number(currentTarget.value) : 0,
+                  };
+                }}
+              />
+            </label>
+            {DIALECT_SWITCHES.map(([option, label]) => (
+              <label key={option}>
+                <input
+                  type="checkbox"
+                  checked={reading[option] === true}
+                  onChange={() => {
+                    chosenKey.value = undefined;
+                    csvOptions.value = { ...reading, [option]: reading[option] !== true };
+                  }}
+                />
+                {label}
+              </label>
+            ))}
+          </>
         )}
         {DIALECT_CHOICES.filter(([option]) => isCsv(file) || option === 'encoding').map(
           ([option, label, choices]) => (
@@ -375,7 +440,7 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
         <button
           type="button"
           class="primary"
-          disabled={contents === undefined || records.length === 0}
+          disabled={contents === undefined || records.length === 0 || doubts.length > 0}
           onClick={() => void start()}
         >
           Import

@@ -1,12 +1,5 @@
-import { execFileSync } from 'node:child_process';
 import { expect, it } from 'vitest';
-import { cliLine, curlLine, quoted } from './shell-lines.ts';
-
-it('quotes any text so that a shell returns it unchanged', () => {
-  for (const word of ["it's", '$HOME `id` "x"', 'a b', 'users/42', '', 'ü\n*']) {
-    expect(execFileSync('sh', ['-c', `printf %s ${quoted(word)}`], { encoding: 'utf8' })).toBe(word);
-  }
-});
+import { cliLine, curlLine } from './shell-lines.ts';
 
 it('sends a value that begins with @ as text, and not the file of that name', () => {
   expect(curlLine('http://gateway', { method: 'PUT', path: '/k', body: '@/etc/passwd' })).toMatch(

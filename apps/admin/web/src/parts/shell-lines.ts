@@ -1,12 +1,9 @@
+import { quoteForShell } from '@holdfast/io';
+
 /** Shell commands for an action. They read the token from the environment, so it is never displayed. */
 export interface ShellLines {
   readonly curl: string;
   readonly cli?: string;
-}
-
-/** Quotes a word for POSIX shells. */
-export function quoted(word: string): string {
-  return /^[\w@%+=:,./-]+$/.test(word) ? word : `'${word.replaceAll("'", String.raw`'\''`)}'`;
 }
 
 interface HttpRequest {
@@ -21,13 +18,18 @@ interface HttpRequest {
 export function curlLine(gateway: string, { method = 'GET', path, headers = {}, body }: HttpRequest): string {
   const parts = ['curl', '-H', '"Authorization: Bearer $HOLDFAST_TOKEN"'];
   if (method !== 'GET' && !(method === 'POST' && body !== undefined)) parts.push('-X', method);
-  parts.push(quoted(`${gateway}${path}`));
-  for (const [name, value] of Object.entries(headers)) parts.push('-H', quoted(`${name}: ${value}`));
+  parts.push(quoteForShell(`${gateway}${path}`));
+  for (const [name, value] of Object.entries(headers)) parts.push('-H', quoteForShell(`${name}: ${value}`));
+  // No argument can have a zero byte.
+  if (body?.includes('\0') === true) {
+    const escaped = body.replaceAll('\\', '\\\\').replaceAll('\0', '\\0000');
+    return ['printf %b', quoteForShell(escaped), '|', ...parts, '--data-binary @-'].join(' ');
+  }
   // With `--data-binary`, a body that begins with `@` would name a local file to upload.
-  if (body !== undefined) parts.push('--data-raw', quoted(body));
+  if (body !== undefined) parts.push('--data-raw', quoteForShell(body));
   return parts.join(' ');
 }
 
 export function cliLine(...words: readonly string[]): string {
-  return ['holdfast', ...words.map(quoted)].join(' ');
+  return ['holdfast', ...words.map(quoteForShell)].join(' ');
 }

@@ -27,7 +27,7 @@ import {
   readVerb,
   splitTransaction,
 } from './plan-step.ts';
-import { toCsv, toGrid, toJson } from './result-grid.ts';
+import { toJson } from './result-grid.ts';
 import { type Result, ResultPanel, type StatementResult } from './result-panel.tsx';
 import { appendPage, fetchAllRows, fetchBatch, fetchList, fetchPage } from './statements.ts';
 
@@ -166,6 +166,8 @@ export function QueryView() {
   });
   // Only for a change that fails after the user has left the view.
   const problem = useProblem('Query', statement);
+  /** About the latest export. */
+  const remarks = useSignal<readonly string[]>([]);
   const running = useSignal<'read' | 'change' | undefined>(undefined);
   const abort = useRef<AbortController | undefined>(undefined);
   const cancel = (): void => abort.current?.abort();
@@ -178,6 +180,7 @@ export function QueryView() {
     const { signal: aborted } = (abort.current = new AbortController());
     running.value = isChange ? 'change' : 'read';
     failure.value = { message: '' };
+    remarks.value = [];
     try {
       await task(aborted);
     } catch (error) {
@@ -238,7 +241,12 @@ export function QueryView() {
     attempt(async (aborted) => {
       const rows = await fetchAllRows(shown.statement, shown, aborted);
       if (format === 'json') download('rows.json', 'application/json', toJson(rows));
-      else download('rows.csv', 'text/csv', toCsv(toGrid(rows)));
+      else {
+        // The parser of CSV comes with it, which other users of this view do not need.
+        const csv = (await import('./result-csv.ts')).toCsv(rows);
+        download('rows.csv', 'text/csv', csv.text);
+        remarks.value = csv.remarks;
+      }
     });
 
   const { value: shown } = result;
@@ -277,6 +285,11 @@ export function QueryView() {
           </span>
         </div>
         <Problem text={message} />
+        {remarks.value.map((remark) => (
+          <p key={remark} class="cost costly" role="status">
+            {remark}
+          </p>
+        ))}
         {shown !== undefined && (
           <ResultPanel
             result={shown}

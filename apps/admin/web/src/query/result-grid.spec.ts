@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest';
-import { toCsv, toGrid, toJson } from './result-grid.ts';
+import { toCsv } from './result-csv.ts';
+import { toGrid, toJson } from './result-grid.ts';
 
 it('gives each field of SELECT * a column, and keeps fields named _key and _value apart', () => {
   const grid = toGrid([
@@ -25,23 +26,20 @@ it('gives each field of SELECT * a column, and keeps fields named _key and _valu
 
 it('exports every number as it was written', () => {
   const row = '{"a":9007199254740993,"b":[1.10,-12345678901234567890],"c":-1e400}';
-  expect(toCsv(toGrid([row]))).toBe(
-    '"a","b","c"\r\n9007199254740993,"[1.10,-12345678901234567890]",-1e400\r\n',
-  );
+  expect(toCsv([row]).text).toBe('\uFEFFa,b,c\n9007199254740993,"[1.10,-12345678901234567890]",-1e400\n');
   expect(toJson([row, row])).toBe(`[\n${row},\n${row}\n]\n`);
 });
 
 it.each([
-  ['=1+1', `"'=1+1"`],
-  ['+1', `"'+1"`],
-  ['-1', `"'-1"`],
-  ['@A1', `"'@A1"`],
+  ['=1+1', `'=1+1`],
+  ['+1', `'+1`],
+  ['@A1', `'@A1`],
   ['  =1', `"'  =1"`],
-  ['\t=1', `"\t'=1"`],
-  ['＝1', `"'＝1"`],
-  ['a;=1', `"a;'=1"`],
-  ['a\n"=1', `"a\n'""=1"`],
+  ['\t=1', `"'\t=1"`],
+  ['＝1', `'＝1`],
+  ["'=1", `''=1`],
+  ['a; -b\n- c', `"a; -b\n- c"`],
   ['a-b, "c"', `"a-b, ""c"""`],
 ])('writes the text %j to CSV without a formula, as a name and as a value', (text, field) => {
-  expect(toCsv(toGrid([JSON.stringify({ [text]: text })]))).toBe(`${field}\r\n${field}\r\n`);
+  expect(toCsv([JSON.stringify({ [text]: text })]).text).toBe(`\uFEFF${field}\n${field}\n`);
 });

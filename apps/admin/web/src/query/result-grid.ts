@@ -1,4 +1,4 @@
-import { displayText, splitMembers } from '../parts/json-text.ts';
+import { splitMembers } from '../parts/json-text.ts';
 
 /** With more distinct fields, such as in documents that are maps, `_value` stays one column. */
 const FIELDS_MAX = 100;
@@ -15,10 +15,10 @@ export interface Grid {
  *
  * @param texts a JSON object for each row
  */
-export function toGrid(texts: readonly string[]): Grid {
+export function toGrid(texts: readonly string[], maySpread = true): Grid {
   const rows = texts.map((text) => splitMembers(text) ?? new Map<string, string>());
   const plain = tabulate(rows);
-  if (plain.columns.join() !== '_key,_value') return plain;
+  if (!maySpread || plain.columns.join() !== '_key,_value') return plain;
   const spread = rows.map(spreadValue);
   return listColumnNames(spread).length > FIELDS_MAX ? plain : tabulate(spread);
 }
@@ -48,19 +48,4 @@ function spreadValue(row: Row): Row {
 /** An array with the rows exactly as the server has sent them. */
 export function toJson(texts: readonly string[]): string {
   return `[\n${texts.join(',\n')}\n]\n`;
-}
-
-/**
- * Where a spreadsheet could begin a formula: at the start of a cell, and after the separators at which a program with
- * other regional settings divides it (OWASP, "CSV Injection"). The last four signs are the full-width forms.
- */
-const FORMULA_START = /(^|[;\t\r\n])(?=(?:[^\S\t\r\n]|")*[=+\-@＝＋－＠])/g;
-
-/** CSV (RFC 4180). Numbers keep their digits. Text that could be a formula gets an apostrophe before it. */
-export function toCsv({ columns, rows }: Grid): string {
-  const quote = (text: string): string => `"${text.replaceAll(FORMULA_START, "$1'").replaceAll('"', '""')}"`;
-  const field = (json = ''): string => (/^["[{]/.test(json) ? quote(displayText(json)) : json);
-  return [columns.map(quote), ...rows.map((row) => row.map(field))]
-    .map((line) => `${line.join(',')}\r\n`)
-    .join('');
 }

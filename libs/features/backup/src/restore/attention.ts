@@ -1,4 +1,4 @@
-import { toHex, utf8 } from '@holdfast/io';
+import { quoteForShell } from '@holdfast/io';
 
 /** Something that does not work after a restore until an operator acts. */
 export interface Attention {
@@ -31,7 +31,7 @@ export function formatCommand(
   const words = operands.some((operand) => operand.startsWith('-'))
     ? [...flags, '--', ...operands]
     : [...operands, ...flags];
-  return [program, ...words.map(quote)].join(' ');
+  return [program, ...words.map(quoteForShell)].join(' ');
 }
 
 /** The variable of the shell in which one command leaves the replacement of an API key for the later ones. */
@@ -42,11 +42,4 @@ export function toKeyVariable(id: string): string {
 /** Makes a command run with the replacement of an API key, so that what it creates does not get the rights of the operator. */
 export function asNewKey(id: string): string {
   return `HOLDFAST_TOKEN="\${${toKeyVariable(id)}:?}"`;
-}
-
-/** Tenants choose names, and an administrator runs the command. A control character must not start a line of its own either. */
-function quote(word: string): string {
-  if (/^[\w@%+=:,./-]+$/.test(word)) return word;
-  if (!/\p{Cc}/u.test(word)) return `'${word.replaceAll("'", String.raw`'\''`)}'`;
-  return `$'${word.replaceAll(/[\p{Cc}'\\]/gu, (character) => toHex(utf8(character)).replaceAll(/../g, String.raw`\x$&`))}'`;
 }

@@ -1,4 +1,5 @@
 import { styleText } from 'node:util';
+import { escapeControls } from '@holdfast/io';
 
 const COLOURS = ['cyan', 'magenta', 'blue', 'green', 'yellow'] as const;
 const LEVEL_COLOURS: Readonly<Record<string, 'red' | 'yellow' | 'gray'>> = {
@@ -27,15 +28,15 @@ export class LogPrinter {
 
 /** A JSON log line as a person reads it; any other line as it is. */
 export function readable(line: string): string {
-  if (!line.startsWith('{')) return line;
+  if (!line.startsWith('{')) return escapeControls(line);
   let fields: Record<string, unknown>;
   try {
     fields = JSON.parse(line) as Record<string, unknown>;
   } catch {
-    return line;
+    return escapeControls(line);
   }
   const { level, time, msg, app: _app, err, ...rest } = fields;
-  const details = Object.entries(rest).map(([name, value]) => `${name}=${toText(value)}`);
+  const details = Object.entries(rest).map(([name, value]) => `${toText(name)}=${toText(value)}`);
   const { stack, code } = (err ?? {}) as { readonly stack?: unknown; readonly code?: unknown };
   // The message of a node that the cluster rejects is an instruction for the operator, which a stack would bury.
   const trace = stack === undefined || String(code).startsWith('HF_NODE_') ? '' : `\n${toText(stack)}`;
@@ -45,5 +46,5 @@ export function readable(line: string): string {
 }
 
 function toText(value: unknown): string {
-  return typeof value === 'string' ? value : (JSON.stringify(value) ?? '');
+  return escapeControls(typeof value === 'string' ? value : (JSON.stringify(value) ?? ''));
 }

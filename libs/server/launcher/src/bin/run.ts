@@ -3,13 +3,13 @@
  * directory, as `holdfast init` creates it: `data-node.env`, `data-node-2.env` and so on, likewise for
  * `gateway`, and `admin.env`. When one of them ends, all are stopped, so that a service manager notices.
  */
-import { existsSync, readdirSync, readFileSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
 import { dirname } from 'node:path';
 import { isatty } from 'node:tty';
-import { parseEnv } from 'node:util';
-import { asError, decodeFile } from '@holdfast/io';
+import { asError } from '@holdfast/io';
 import { Child, describeEnding } from '../child.ts';
 import { findEntryPoint } from '../installation.ts';
+import { readSettingsFile } from '../settings-file.ts';
 
 const APPS = ['data-node', 'gateway', 'admin'] as const;
 /** A last resort, in milliseconds: the processes end themselves after the longest times that their settings allow. */
@@ -50,7 +50,7 @@ for (const child of children) void supervise(child);
 
 function readSettings(file: string): Record<string, string> {
   try {
-    return parseEnv(decodeFile(readFileSync(file), file)) as Record<string, string>;
+    return readSettingsFile(file);
   } catch (error) {
     return fail(`holdfast run: ${asError(error).message}`);
   }

@@ -1,0 +1,150 @@
+import { Readable } from 'node:stream';
+import { chooseColumns, type CsvOptions, readCsvRecords } from '@holdfast/import';
+import { decodeFileChunks } from '@holdfast/io';
+import { createDefinition, Schema } from '@holdfast/schema';
+import * as fc from 'fast-check';
+import { expect, it } from 'vitest';
+
+async function read(file: string | Buffer, options: CsvOptions = {}, size = 1000): Promise<string> {
+  const bytes = Buffer.from(file);
+  const chunks = Array.from({ length: Math.ceil(bytes.length / size) }, (_, i) =>
+    bytes.subarray(i * size, (i + 1) * size),
+  );
+  const open = (): AsyncIterable<string> => decodeFileChunks(Readable.from(chunks), 'input');
+  const records = await Array.fromAsync(
+    readCsvRecords(open(), await chooseColumns(open(), options), options),
+  );
+  return records
+    .map((record) => ('reason' in record ? `line ${record.line}: ${record.reason}` : record.text))
+    .join(' ');
+}
+
+const TABLE = [
+  ['sku', 'name', 'weight', 'sold'],
+  ['k1', 'Crème', '2.125', 'TRUE'],
+  ['k2', 'Tea', '0.5', 'false'],
+];
+const CLEAN =
+  '{"sku":"k1","name":"Crème","weight":2.125,"sold":true} {"sku":"k2","name":"Tea","weight":0.5,"sold":false}';
+
+it('gives the clean result for any usual way to save a table, or names the option that does', async () => {
+  const way = fc.record({
+    delimiter: fc.constantFrom(',', ';', '\t', '|'),
+    end: fc.constantFrom('\n', '\r\n', '\r'),
+    encoding: fc.constantFrom('plain', 'utf8', 'utf16le'),
+    fields: fc.constantFrom('bare', 'quoted', 'spaced'),
+    title: fc.constantFrom([], [], ['Stock'], ['Stock', '', '', ''], ['', 'Stock', '', '']),
+    blank: fc.constantFrom(undefined, [''], ['  '], ['', '', '', '']),
+    isKeyed: fc.boolean(),
+    size: fc.constantFrom(1, 7, 1000),
+  });
+  await fc.assert(
+    fc.property(way, async ({ delimiter, end, encoding, fields, title, blank, isKeyed, size }) => {
+      const format = (cell: string, i: number): string =>
+        fields === 'quoted' ? `"${cell}"` : fields === 'spaced' && i > 0 ? ` ${cell}` : cell;
+      const rows = [...(title.length > 0 ? [title] : []), ...TABLE.map((row) => row.map(format))];
+      const text = rows
+        .flatMap((row) => (blank ? [row, blank] : [row]))
+        .map((row) => row.join(delimiter) + end)
+        .join('');
+      const file = encoding === 'plain' ? text : Buffer.from(`\uFEFF${text}`, encoding);
+      const remedies: readonly (readonly [isNeeded: boolean, advice: string, options: CsvOptions])[] = [
+        [title.length > 0, '--skip-lines', { skipLines: 1 }],
+        [fields === 'spaced', '--trim', { trim: true }],
+        [
+          fields === 'quoted',
+          '--type weight=number',
+          {
+            types: new Map([
+              ['weight', 'number'],
+              ['sold', 'boolean'],
+            ]),
+          },
+        ],
+      ];
+      const options: CsvOptions = isKeyed ? { key: ['sku'] } : {};
+      for (const [, advice, remedy] of remedies.filter(([isNeeded]) => isNeeded)) {
+        await expect(read(file, options, size)).rejects.toThrow(advice);
+        Object.assign(options, remedy);
+      }
+      expect(await read(file, options, size)).toBe(CLEAN);
+    }),
+    { numRuns: 300 },
+  );
+});
+
+it.each<[string, string, CsvOptions, string]>([
+  [
+    'a\tb\nx\t"\ny\t"\n',
+    'line 2: a field begins with a quote',
+    { quotes: 'text' },
+    String.raw`{"a":"x","b":"\""} {"a":"y","b":"\""}`,
+  ],
+  [
+    'a\tb\r\nx\tu\r\ny\t"So\r\nz\tno "v" w\r\n',
+    'line 3: a field begins with a quote',
+    { quotes: 'text' },
+    String.raw`{"a":"x","b":"u"} {"a":"y","b":"\"So"} {"a":"z","b":"no \"v\" w"}`,
+  ],
+  ['a\tb\nx\t"u\n\tv"\n', '--quotes csv', { quotes: 'csv' }, String.raw`{"a":"x","b":"u\n\tv"}`],
+  [
+    'a\tb\nx\t"u\n',
+    'line 2: a quote is not closed. Add --quotes text',
+    { quotes: 'text' },
+    String.raw`{"a":"x","b":"\"u"}`,
+  ],
+  ['"a", "b"\n"x", "y, z"\n', '--trim', { trim: true }, '{"a":"x","b":"y, z"}'],
+  ['a,b\nx, 5\n', 'would be numbers but for spaces: add --trim', { trim: true }, '{"a":"x","b":5}'],
+  [
+    'a,b\nx,"5"\ny,""\n',
+    "--type b=number --null ''",
+    { types: new Map([['b', 'number']]) },
+    '{"a":"x","b":5} {"a":"y"}',
+  ],
+  [
+    'a,b\nx,"5"\n',
+    'or --type b=string if it is text',
+    { types: new Map([['b', 'string']]) },
+    '{"a":"x","b":"5"}',
+  ],
+  [
+    'a,b\nx,true\ny,NA\n',
+    'would be booleans but for "NA"',
+    { nullMarkers: ['NA'] },
+    '{"a":"x","b":true} {"a":"y","b":null}',
+  ],
+  [
+    'a,b\nx,1\ny,NA\nz,-\nw,\n',
+    "add --null NA --null - --null ''",
+    { nullMarkers: ['NA', '-', ''] },
+    '{"a":"x","b":1} {"a":"y","b":null} {"a":"z","b":null} {"a":"w","b":null}',
+  ],
+  ['Stock, March\n\na;b\n1;2\n', '--skip-lines', { skipLines: 2 }, '{"a":1,"b":2}'],
+  ['a\nx;y\n', '--delimiter', { delimiter: ',' }, '{"a":"x;y"}'],
+])('stops at %j, and reads it with the option that it names', async (file, message, options, expected) => {
+  await expect(read(file)).rejects.toThrow(message);
+  expect(await read(file, options)).toBe(expected);
+});
+
+it.each(['NA', 'n/a', '#N/A', 'NaN', 'null', 'NULL', 'None', String.raw`\N`, '-', '?', '.'])(
+  'stops at %s among numbers, but not among words',
+  async (word) => {
+    await expect(read(`a\n1\n${word}\n`)).rejects.toThrow('--null');
+    expect(await read(`a\nx\n${word}\n`)).toBe(`{"a":"x"} ${JSON.stringify({ a: word })}`);
+  },
+);
+
+it('lets the schema settle a column in doubt', async () => {
+  const schema = Schema.compile(
+    createDefinition('{"properties":{"a":{"type":"number"},"b":{"type":"string"}}}'),
+  );
+  expect(await read('a,b\n"1","2"\nNA,NA\n', { schema })).toBe(
+    '{"a":1,"b":"2"} line 3: its field "a" is not of the type number: add --null NA',
+  );
+});
+
+it('reads a cell with several lines from a spreadsheet with tabs, and counts the skipped lines', async () => {
+  expect(await read('Title\na\tb\nx\t"u\nv"\ny\n', { skipLines: 1 })).toBe(
+    String.raw`{"a":"x","b":"u\nv"} line 5: it has 1 fields, and the header has 2`,
+  );
+});

@@ -72,6 +72,11 @@ const BENCH: Cases = {
     file: 'tools/bench/sql/main.ts',
     needsBuild: true,
   },
+  bulk: {
+    about: 'imports, exports, setMany and changes of whole tables, beside PostgreSQL',
+    file: 'tools/bench/bulk/main.ts',
+    needsBuild: true,
+  },
   patches: {
     about: 'patches beside puts, and beside a get with a conditional put',
     file: 'tools/bench/patches.ts',

@@ -73,11 +73,13 @@ async function main(): Promise<void> {
   await using stack = new AsyncDisposableStack();
   const stores = await startStores(stack, values);
   const calls = await Promise.all(stores.map((store) => prepareCalls(store, Number(values.ranges))));
-  for (const [i, { kind }] of stores.entries()) {
-    const seconds = kind === 'postgres' ? POSTGRES_WARM_UP_SECONDS : Number(values['warm-up']);
-    // In two passes, because a later call can discard code that was compiled for an earlier one.
-    for (const name of [...names, ...names])
+  // In two passes, because a later call can discard code that was compiled for an earlier one. The stores take turns, because one that
+  // is idle for long returns memory, and loses compiled code with it.
+  for (const name of [...names, ...names]) {
+    for (const [i, { kind }] of stores.entries()) {
+      const seconds = kind === 'postgres' ? POSTGRES_WARM_UP_SECONDS : Number(values['warm-up']);
       await callRepeatedly(calls[i][name], WARM_UP_CALLERS, seconds / 2);
+    }
   }
   for (const callers of callerCounts) {
     const measured = new Map(

@@ -80,7 +80,9 @@ describe('a keyspace', () => {
     const { cluster, db } = await open(['k3', 'k6']);
     const texts = db.keyspace('users', text);
     const keys = Array.from({ length: scaled(20_000) }, (_, i) => `k${i}`);
-    const written = await cluster.clock.settle(texts.setMany(keys.map((key) => [key, `v${key}`] as const)));
+    const entries = keys.map((key) => [key, `v${key}`] as const);
+    // With this option, no transaction is used, which the fake cluster does not have.
+    const written = await cluster.clock.settle(texts.setMany(entries, { returnExisted: true }));
     expect(written).toHaveLength(keys.length);
     const items = await cluster.clock.settle(texts.getMany([...keys, 'none']));
     expect(items.slice(0, 3).map((item) => item?.value)).toEqual(['vk0', 'vk1', 'vk2']);

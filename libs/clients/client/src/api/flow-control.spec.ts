@@ -36,7 +36,9 @@ class ScriptedTransport {
   }
 
   submit(operation: Operation, sink: OpSink, tag: number): Ticket {
-    this.sent.push(operation);
+    // The puts of a `setMany` share a transaction.
+    const steps = operation.transaction?.success ?? [];
+    this.sent.push(...(steps.length > 1 ? steps : [operation]));
     const ticket = { serial: 0 };
     const fate = this.fate(decodeUtf8(operation.key)!);
     const end = (result: OpResult | HoldfastError): void => {

@@ -185,7 +185,7 @@ export class Keyspace<T> {
   }
 
   /**
-   * Writes any number of entries in few round trips. Each entry is written separately, so this is not a transaction. Of
+   * Writes any number of entries in few round trips. Some can fail while others are written, and many can share a revision. Of
    * entries with the same key, the last one wins. The entries are read and encoded as fast as the cluster takes them, so do not
    * change their keys or values before the call has ended. An explicit `deadlineMs` applies to the whole call.
    *
@@ -210,6 +210,7 @@ export class Keyspace<T> {
       },
       map: own.returnExisted === true ? written : writtenUnseen,
       isOrdered: true,
+      arePuts: true,
     });
     return results.map((result) => {
       if (result instanceof HoldfastError) throw new BatchWriteError(results);

@@ -13,6 +13,7 @@ import { costOf, findFlow, isControlled } from '../base/flow/admission.ts';
 import { FLOW_WINDOW_BYTES } from '../base/limits.ts';
 import { type BulkInput, BulkReader } from './bulk-reader.ts';
 import { PerKeySequencer } from './per-key-sequencer.ts';
+import { PutCombiner } from './put-combiner.ts';
 
 /** For each operation, in order: its result or its error. */
 export type ManyResults<T> = readonly (T | HoldfastError)[];
@@ -23,6 +24,8 @@ interface BulkCall<Entry, T> {
   readonly map: MapResult<T>;
   /** Operations on the same key are executed in order. */
   readonly isOrdered: boolean;
+  /** They are ordered puts with the same keyspace and options, so many can share a transaction. */
+  readonly arePuts?: boolean;
 }
 
 /**
@@ -35,7 +38,7 @@ export async function executeMany<Entry, T extends object | undefined>(
   transport: Transport,
   input: BulkInput<Entry>,
   { deadlineMs, signal }: CallOptions,
-  { toOperation, map, isOrdered }: BulkCall<Entry, T>,
+  { toOperation, map, isOrdered, arePuts = false }: BulkCall<Entry, T>,
 ): Promise<ManyResults<T>> {
   const { clock } = transport;
   const flow = findFlow(transport);
@@ -47,7 +50,8 @@ export async function executeMany<Entry, T extends object | undefined>(
         cancel: (...given) => transport.cancel(...given),
       }
     : transport;
-  const sink = new ManySink(isOrdered ? new PerKeySequencer(together) : together, map, signal);
+  const combiner = arePuts ? new PutCombiner(together) : undefined;
+  const sink = new ManySink(isOrdered ? new PerKeySequencer(combiner ?? together) : together, map, signal);
   const reader = new BulkReader(input, toOperation, costOf, { transport, deadlineMs, signal });
   const { claim } = reader;
   let hasGroup = false;
@@ -70,7 +74,11 @@ export async function executeMany<Entry, T extends object | undefined>(
       }
       try {
         const nowMs = reader.checkTime();
-        for (const operation of group) sink.submit(claim.withRemainingDeadline(operation, nowMs));
+        const submitAll = (): void => {
+          for (const operation of group) sink.submit(claim.withRemainingDeadline(operation, nowMs));
+        };
+        if (combiner === undefined) submitAll();
+        else combiner.combine(submitAll);
       } finally {
         // Each operation has taken its own room.
         flow?.release(claim);

@@ -28,7 +28,7 @@ describe('EventParser', () => {
 
   it('rejects invalid UTF-8, and an event that never ends', FULL_SCALE_ONLY, () => {
     expect(() => new EventParser().push(Uint8Array.of(0x64, 0xff, 0x0a))).toThrow('not UTF-8');
-    const piece = new Uint8Array(1024 * 1024).fill(0x61);
+    const piece = utf8(`data: ${'a'.repeat(1024 * 1024 - 6)}`);
     const flood = (parser: EventParser, unit: Uint8Array): number => {
       for (let bytes = 0; ; bytes += unit.length) {
         if (bytes > 2 * EVENT_CHARS_MAX) return bytes;

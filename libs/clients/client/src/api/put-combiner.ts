@@ -1,0 +1,140 @@
+import type { Clock } from '@holdfast/io';
+import type {
+  Operation,
+  OpResult,
+  OpSink,
+  PutOperation,
+  RequestedStep,
+  Submitter,
+  Ticket,
+} from '@holdfast/transport';
+import { type HoldfastError, OpKind } from '@holdfast/wire';
+import { REST_BATCH_BYTES_MAX, REST_BATCH_OPS_MAX } from '../base/limits.ts';
+
+/** Fewer puts gain little from a transaction, which takes a second round if they are in several ranges. */
+const COMBINED_PUTS_MIN = 64;
+/** Upper bound for the names and numbers of a step in JSON, in bytes. */
+const MEMBERS_BYTES = 192;
+
+type PlainPut = PutOperation & RequestedStep;
+
+interface Put extends Ticket {
+  /** The ticket of the request that has it now. */
+  request?: Ticket | undefined;
+  requestSerial?: number | undefined;
+  readonly operation: PlainPut;
+  readonly sink: OpSink;
+  readonly tag: number;
+}
+
+/**
+ * Sends many puts of one `setMany` as a transaction: one request, one idempotency key and one record, instead of one for each row. If
+ * the cluster refuses it, the puts are sent separately, so that each has its own outcome.
+ *
+ * Invariant: the puts in progress have the same keyspace and options, and different keys.
+ */
+export class PutCombiner implements Submitter {
+  readonly clock: Clock;
+  readonly deadlineMs: number;
+  readonly #transport: Submitter;
+  #group: Put[] | undefined;
+  /** The cause is likely to affect the later groups too: invalid rows, or a keyspace without transactions. */
+  #wasRefused = false;
+
+  constructor(transport: Submitter) {
+    this.#transport = transport;
+    this.clock = transport.clock;
+    this.deadlineMs = transport.deadlineMs;
+  }
+
+  /** Sends the operations that `submitAll` submits. Those that are submitted at other times are sent at once. */
+  combine(submitAll: () => void): void {
+    const group: Put[] = [];
+    this.#group = this.#wasRefused ? undefined : group;
+    try {
+      submitAll();
+    } finally {
+      this.#group = undefined;
+      for (const puts of divide(group)) {
+        if (puts.length >= COMBINED_PUTS_MIN) this.#sendTogether(puts);
+        else for (const put of puts) this.#send([put], put.operation, put.sink, put.tag);
+      }
+    }
+  }
+
+  submit(operation: Operation, sink: OpSink, tag: number): Ticket {
+    const put: Put = { serial: 0, operation: operation as PlainPut, sink, tag };
+    if (this.#group !== undefined && isPlainPut(operation)) this.#group.push(put);
+    else this.#send([put], operation, sink, tag);
+    return put;
+  }
+
+  /** Cancels the others of its transaction too. */
+  cancel({ request, requestSerial = 0 }: Put, _serial: number, cause: unknown): void {
+    if (request !== undefined) this.#transport.cancel(request, requestSerial, cause);
+  }
+
+  #sendTogether(puts: readonly Put[]): void {
+    const { keyspace, key, deadlineMs } = puts[0].operation;
+    const success = puts.map(({ operation: { kind, key: own, value, contentType, ttlMs, patchFlags } }) => ({
+      kind,
+      key: own,
+      value,
+      contentType,
+      ttlMs,
+      patchFlags,
+    }));
+    const sentMs = this.clock.monotonicMs();
+    const done = (result: OpResult): void => {
+      for (const { sink, tag } of puts) sink.done(result, tag);
+    };
+    const failed = (error: HoldfastError): void => {
+      const leftMs = deadlineMs && Math.max(1, Math.floor(deadlineMs - (this.clock.monotonicMs() - sentMs)));
+      const isRefusal = error.outcome === 'not_applied' && !error.retryable && error.code !== 'HF_CANCELLED';
+      this.#wasRefused ||= isRefusal;
+      for (const put of puts) {
+        if (isRefusal) this.#send([put], { ...put.operation, deadlineMs: leftMs }, put.sink, put.tag);
+        else put.sink.failed(error, put.tag);
+      }
+    };
+    const transaction = { checks: [], success, failure: [] };
+    this.#send(
+      puts,
+      { kind: OpKind.transaction, keyspace, key, transaction, deadlineMs },
+      { done, failed },
+      0,
+    );
+  }
+
+  #send(puts: readonly Put[], operation: Operation, sink: OpSink, tag: number): void {
+    const request = this.#transport.submit(operation, sink, tag);
+    for (const put of puts) [put.request, put.requestSerial] = [request, request?.serial];
+  }
+}
+
+/** Each part is within the limits of a request to a gateway. */
+function divide(group: readonly Put[]): readonly (readonly Put[])[] {
+  const parts: Put[][] = [[]];
+  let bytes = 0;
+  for (const put of group) {
+    const { key, value, contentType } = put.operation;
+    const size = MEMBERS_BYTES + (4 / 3) * (key.length + (value?.length ?? 0)) + (contentType?.length ?? 0);
+    if (bytes + size > REST_BATCH_BYTES_MAX || parts[parts.length - 1].length === REST_BATCH_OPS_MAX) {
+      parts.push([]);
+      bytes = 0;
+    }
+    parts[parts.length - 1].push(put);
+    bytes += size;
+  }
+  return parts;
+}
+
+/** Whether a step of a transaction has the same effect and result. */
+function isPlainPut(operation: Operation): boolean {
+  const { kind, where, fence, lease, returnExisted, consistency, minRevision, context } = operation;
+  return (
+    kind === OpKind.put &&
+    returnExisted !== true &&
+    (where ?? fence ?? lease ?? consistency ?? minRevision ?? context) === undefined
+  );
+}

@@ -335,6 +335,30 @@ describe.each(WAYS)('over %s', (scheme) => {
     await done('keyspace', 'delete', keyspace, '--yes');
   });
 
+  it('replaces no row without --overwrite, and takes equal rows for written', async () => {
+    const keyspace = `existing_${scheme.slice(0, 4)}`;
+    await done('keyspace', 'create', keyspace);
+    await done('put', 'a', '{ "id": "a", "n": 1 }', '-k', keyspace, '--content-type', 'application/json');
+    await done('put', 'b', 'other', '-k', keyspace);
+    const input = file(`${keyspace}.ndjson`);
+    writeFileSync(input, ['a', 'b', 'c'].map((id) => `{"id":"${id}","n":1}\n`).join(''));
+    const load = (...more: string[]) => holdfast('import', input, '-k', keyspace, '--key', 'id', ...more);
+    const read = async (key: string) => (await holdfast('get', key, '-k', keyspace)).out;
+    expect(await load()).toMatchObject({
+      code: 1,
+      out: '2 rows written, 1 refused\n',
+      err: expect.stringMatching(/^line 2: .*--overwrite/),
+    });
+    expect(await load('--allow-repeated-keys')).toMatchObject({
+      code: 2,
+      err: expect.stringContaining('--overwrite'),
+    });
+    expect([await read('b'), await read('c')]).toEqual(['other', '{"id":"c","n":1}']);
+    expect(await load('--overwrite')).toMatchObject({ code: 0, out: '3 rows written\n' });
+    expect(await read('b')).toBe('{"id":"b","n":1}');
+    expect(await load()).toMatchObject({ code: 0, out: '3 rows written\n' });
+  });
+
   it('imports rows that take over the unique values of earlier rows', FULL_SCALE_ONLY, async () => {
     const keyspace = `handover_${scheme.slice(0, 4)}`;
     await done('keyspace', 'create', keyspace);
@@ -343,7 +367,7 @@ describe.each(WAYS)('over %s', (scheme) => {
       const input = file(`${keyspace}-${shift}.ndjson`);
       const lines = Array.from({ length: 30 }, (_, i) => `{"id":"k${99 - i}","e":${i - shift}}\n`);
       writeFileSync(input, lines.join('') + more);
-      return holdfast('import', input, '-k', keyspace, '--key', 'id');
+      return holdfast('import', input, '-k', keyspace, '--key', 'id', '--overwrite');
     };
     expect(await importShifted(0)).toMatchObject({ out: '30 rows written\n' });
     expect(await importShifted(1)).toMatchObject({ out: '30 rows written\n' });

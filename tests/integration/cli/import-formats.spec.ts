@@ -236,6 +236,6 @@ it('imports what a spreadsheet exports in a German locale', async () => {
     err: expect.stringMatching(/price is read as text.*--decimal/) as string,
   });
   expect((await holdfast('get', '1', '-k', keyspace)).out).toContain('"price":"1.234,5"');
-  expect((await holdfast(...args, '--decimal', ',')).code).toBe(0);
+  expect((await holdfast(...args, '--decimal', ',', '--overwrite')).code).toBe(0);
   expect((await holdfast('get', '1', '-k', keyspace)).out).toContain('{"id":1,"name":"Käse","price":1234.5}');
 });

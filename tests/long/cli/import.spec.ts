@@ -52,29 +52,36 @@ describe.each([
     return file;
   }
 
-  it('does not write a row again when it is resumed, and so keeps the changes of others', async () => {
-    const keyspace = `resumed-${name}`;
-    await holdfast('keyspace', 'create', keyspace);
-    const file = await importPartly(keyspace, [
-      { key: 'changed', text: 'imported' },
-      { key: 'deleted', text: 'imported' },
-      { key: 'expiring', text: 'imported', expires_at: inDays(1) },
-    ]);
-    const get = async (key: string): Promise<string> => (await holdfast('get', key, '-k', keyspace)).out;
-    await holdfast('put', 'changed', 'newer', '-k', keyspace);
-    await holdfast('put', 'expiring', 'newer', '-k', keyspace);
-    await holdfast('del', 'deleted', '-k', keyspace);
-    const resume = ['import', file, '-k', keyspace, ...PARTLY, '--resume'];
-    const read = (): Promise<string[]> => Promise.all(['changed', 'deleted', 'expiring'].map(get));
+  // Rows with an expiry are written separately.
+  it.each([
+    ['together', null],
+    ['separately', inDays(1)],
+  ])(
+    'does not write rows %s again when it is resumed, and so keeps the changes of others',
+    async (way, expiry) => {
+      const keyspace = `resumed-${way}-${name}`;
+      await holdfast('keyspace', 'create', keyspace);
+      const file = await importPartly(keyspace, [
+        { key: 'changed', text: 'imported' },
+        { key: 'deleted', text: 'imported' },
+        { key: 'expiring', text: 'imported', expires_at: expiry },
+      ]);
+      const get = async (key: string): Promise<string> => (await holdfast('get', key, '-k', keyspace)).out;
+      await holdfast('put', 'changed', 'newer', '-k', keyspace);
+      await holdfast('put', 'expiring', 'newer', '-k', keyspace);
+      await holdfast('del', 'deleted', '-k', keyspace);
+      const resume = ['import', file, '-k', keyspace, ...PARTLY, '--resume'];
+      const read = (): Promise<string[]> => Promise.all(['changed', 'deleted', 'expiring'].map(get));
 
-    expect((await command(resume, otherEnvironment())).err).toContain('another token or kind of address');
-    expect((await holdfast(...resume)).err).toMatch(/^[^\n]*line 7 is no row/);
-    expect(await read()).toEqual(['newer', '', 'newer']);
+      expect((await command(resume, otherEnvironment())).err).toContain('another token, kind of address');
+      expect((await holdfast(...resume)).err).toMatch(/^[^\n]*line 7 is no row/);
+      expect(await read()).toEqual(['newer', '', 'newer']);
 
-    rewind(file, DAY_MS);
-    expect((await holdfast(...resume)).err).toMatch(/rows 1 to 5 may have been written.*--rewrite/);
-    expect((await holdfast(...resume, '--rewrite')).err).toContain('is no row');
-  });
+      rewind(file, DAY_MS);
+      expect((await holdfast(...resume)).err).toMatch(/rows 1 to 5 may have been written.*--rewrite/);
+      expect((await holdfast(...resume, '--rewrite')).err).toContain('is no row');
+    },
+  );
 
   it('writes to a leaderless keyspace, but repeats rows there only with --rewrite', async () => {
     const keyspace = `leaderless-${name}`;
@@ -86,6 +93,10 @@ describe.each([
     expect((await holdfast('import', createFile('whole', rows), '-k', keyspace)).out).toBe(
       '1 rows written\n',
     );
+    expect((await holdfast('import', createFile('whole', rows), '-k', keyspace)).err).toContain(
+      '--overwrite',
+    );
+    await holdfast('del', 'a', '-k', keyspace);
     const file = await importPartly(keyspace, rows);
     const resume = ['import', file, '-k', keyspace, ...PARTLY, '--resume'];
     expect((await holdfast(...resume)).err).toMatch(/leaderless.*--rewrite/);
@@ -148,7 +159,7 @@ describe.each([
     const rows = Array.from({ length: 2001 }, (_, i) => ({ key: `k${i}`, text: 'x' }));
     await holdfast('import', createFile(keyspace, rows), '-k', keyspace);
     const url = environment().HOLDFAST_URL;
-    await using store = await ClientStore.open(name === 'http' ? { url, token: cluster.rootKey } : { url });
+    await using store = await ClientStore.open({ url, token: cluster.rootKey });
     const scan = store.scan(keyspace, { snapshot: false });
     await scan.next();
     await holdfast('keyspace', 'delete', keyspace, '--yes');

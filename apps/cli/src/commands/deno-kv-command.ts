@@ -7,13 +7,14 @@ import { readSqliteFile } from '../deno-kv/sqlite-source.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
 import { IMPORT_DEADLINE_MS, importRows } from '../rows/import-rows.ts';
-import { checkImportTarget } from '../rows/keyspace-values.ts';
+import { checkImportTarget, chooseOverwrite } from '../rows/keyspace-values.ts';
 import { ClientStore } from '../store/client-store.ts';
 import { UsageError } from '../usage-error.ts';
 
 interface DenoKvOptions extends ConnectionOptions {
   readonly keyspace: string;
   readonly rate?: number;
+  readonly overwrite?: boolean;
 }
 
 const TOKEN_VARIABLE = 'DENO_KV_ACCESS_TOKEN';
@@ -42,6 +43,7 @@ async function importDenoKv(source: string, options: DenoKvOptions, output: Outp
   let refused = 0;
   const { written } = await importRows(isUrl ? readConnectUrl(source, token ?? '') : readSqliteFile(source), {
     mayReorder: false,
+    overwrite: await chooseOverwrite(store, described, options),
     store,
     keyspace,
     keyspaceId: described?.id,

@@ -19,7 +19,7 @@ import {
   ImportSource,
   type SourceOptions,
 } from '../rows/import-source.ts';
-import { checkImportTarget, hasConcurrentValues } from '../rows/keyspace-values.ts';
+import { checkImportTarget, chooseOverwrite, hasConcurrentValues } from '../rows/keyspace-values.ts';
 import { ClientStore } from '../store/client-store.ts';
 import { nonEmpty, UsageError, wholeNumber } from '../usage-error.ts';
 import { addDenoKvCommand } from './deno-kv-command.ts';
@@ -33,6 +33,7 @@ interface ImportOptions extends ConnectionOptions, Omit<SourceOptions, 'format'>
   readonly dryRun?: boolean;
   readonly resume?: boolean;
   readonly rewrite?: boolean;
+  readonly overwrite?: boolean;
 }
 
 /** Maximum number of rejected rows that are listed. */
@@ -58,6 +59,10 @@ export function addImportCommand(command: Command, output: Output): void {
         '--generate-keys',
         'the file has plain documents, and each gets a new UUID as its key',
       ).conflicts('key'),
+    )
+    .option(
+      '--overwrite',
+      'replace rows that exist; by default, a row is refused if its key has another value',
     )
     .option('--allow-repeated-keys', 'of several records with one key, the last one wins')
     .option(
@@ -167,8 +172,14 @@ async function importFiles(files: readonly string[], options: ImportOptions, out
     trim,
     unescapeFormulas,
   } = options;
-  const target = { keyspace, keyspaceId: described?.id, keyScope: store.keyScope };
+  const target = {
+    keyspace,
+    keyspaceId: described?.id,
+    keyScope: [store.keyScope, options.rate ?? []].flat().join(' '),
+  };
+  const overwrite = options.dryRun !== true && (await chooseOverwrite(store, described, options));
   const reading = {
+    overwrite: (overwrite && generateKeys !== true) || undefined,
     isMongoDb: format === 'mongodb' || undefined,
     key,
     generateKeys,
@@ -193,6 +204,7 @@ async function importFiles(files: readonly string[], options: ImportOptions, out
     store,
     keyspace,
     keyspaceId: described?.id,
+    overwrite,
     checkpoint,
     skip: before?.rows ?? 0,
     input,
@@ -286,6 +298,7 @@ interface Run {
   readonly store: ClientStore;
   readonly keyspace: string;
   readonly keyspaceId: number | undefined;
+  readonly overwrite: boolean;
   readonly checkpoint: ImportCheckpoint | undefined;
   /** The rows that earlier runs have settled. */
   readonly skip: number;

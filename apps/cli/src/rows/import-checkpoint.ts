@@ -12,7 +12,7 @@ const KEYS_TRUSTED_MS = IDEMPOTENCY_WINDOW_MS - 60 * 60 * 1000;
 interface ImportTarget {
   readonly keyspace: string;
   readonly keyspaceId: number | undefined;
-  /** See `ClientStore.keyScope`. */
+  /** `ClientStore.keyScope`, and what else the idempotency keys of batches depend on. */
   readonly keyScope: string;
 }
 
@@ -47,7 +47,7 @@ interface Checkpoint {
 }
 
 /**
- * Stores the progress of an import in `<file>.import` beside the input. Each row has an idempotency key, so a resumed import
+ * Stores the progress of an import in `<file>.import` beside the input. Each batch has an idempotency key, so a resumed import
  * can send the unconfirmed rows again, and the cluster applies only those that it has not seen.
  */
 export class ImportCheckpoint implements ImportJournal {
@@ -86,14 +86,14 @@ export class ImportCheckpoint implements ImportJournal {
     this.#unconfirmed = [unconfirmed];
     this.#protectedRows = unconfirmed.rows;
     if (scope !== this.#digestScope())
-      this.#refuseRewrite('they were sent with another token or kind of address');
+      this.#refuseRewrite('they were sent with another token, kind of address or --rate');
     if (Date.now() - unconfirmed.sinceMs > KEYS_TRUSTED_MS)
       this.#refuseRewrite('their idempotency keys are too old');
     return this.#progress;
   }
 
-  idempotencyKey(row: number): string | undefined {
-    return this.#hasKeys ? `import-${this.#id}-${row}` : undefined;
+  idempotencyKey(...rows: readonly number[]): string | undefined {
+    return this.#hasKeys ? `import-${this.#id}-${rows.join('-')}` : undefined;
   }
 
   giveUpKeys(): void {

@@ -7,14 +7,21 @@ import {
 } from '@holdfast/import';
 import type { ClientStore } from '../store/client-store.ts';
 import { type Entry, hasExpired } from '../store/store.ts';
+import { valueMember } from './json-row.ts';
 import { KeyspaceGuard } from './same-keyspace.ts';
 
-/** Maximum size of the values in one batch, in bytes, unless a single value is larger. */
-const BATCH_BYTES_MAX = 2 * 1024 * 1024;
+/** Maximum size of the keys and values in one batch, in bytes, unless a single value is larger. With base64, its request stays below the 1 MB that proxies accept. */
+const BATCH_BYTES_MAX = 512 * 1024;
 /** Maximum number of concurrent batches. */
 const BATCHES_MAX = 4;
 /** The client library retries a write under one idempotency key until this deadline, which outlasts a failover. Milliseconds. */
 export const IMPORT_DEADLINE_MS = 20_000;
+
+const EXISTS = {
+  code: 'HF_PRECONDITION_FAILED',
+  message: 'its key has another value; --overwrite replaces it',
+  retryable: false,
+};
 
 export interface Numbered {
   readonly entry: Entry;
@@ -23,8 +30,8 @@ export interface Numbered {
 
 /** Makes an import resumable. */
 export interface ImportJournal {
-  /** The same in every run of the import; undefined after {@link giveUpKeys}. */
-  idempotencyKey(row: number): string | undefined;
+  /** For one row, or for the first and the last of a batch. The same in every run of the import; undefined after {@link giveUpKeys}. */
+  idempotencyKey(...rows: readonly number[]): string | undefined;
   /** The keyspace takes no idempotency keys. @throws when the import must not continue without them */
   giveUpKeys(): void;
   /** Called before the rows up to this number are sent. */
@@ -47,6 +54,8 @@ export interface ImportOptions extends Pick<
   readonly keyspace: string;
   /** The id of the keyspace before the first row; undefined when it is unknown. */
   readonly keyspaceId: number | undefined;
+  /** Rows can replace the values of their keys. Otherwise such a row is refused, unless it equals that value. */
+  readonly overwrite: boolean;
   readonly journal?: ImportJournal | undefined;
 }
 
@@ -58,7 +67,7 @@ export interface ImportOptions extends Pick<
  */
 export async function importRows(
   rows: AsyncIterable<Numbered | Unreadable>,
-  { store, keyspace, keyspaceId, journal, ...options }: ImportOptions,
+  { store, keyspace, keyspaceId, overwrite, journal, ...options }: ImportOptions,
 ): Promise<ImportCounts> {
   const guard = new KeyspaceGuard(store, keyspace, keyspaceId);
   // The number of the last row that was or may have been written, or 0.
@@ -66,14 +75,34 @@ export async function importRows(
   const markWritten = ({ number }: Counted<Numbered>): void =>
     void (lastWritten = Math.max(lastWritten, number));
 
+  // A row has one of two idempotency keys, so a resumed run must take the same way: first the transaction, then the single puts.
+  const separated = new WeakSet<Numbered>();
   const write = async (batch: readonly Counted<Numbered>[]): Promise<WriteOutcome[]> => {
+    // A time to live is shorter in each run, so the transactions would differ.
+    if (batch.length < 2 || batch.some((row) => separated.has(row) || Number.isFinite(row.entry.expiresAtMs)))
+      return writeSeparately(batch);
+    const idempotencyKey = journal?.idempotencyKey(batch[0].number, batch[batch.length - 1].number);
+    const entries = batch.map(({ entry }) => entry);
+    const outcome = await store
+      .putTogether(keyspace, entries, { ifAbsent: !overwrite, idempotencyKey })
+      .catch((error: unknown) => {
+        batch.forEach(markWritten);
+        throw error;
+      });
+    if (outcome === 'refused') return writeSeparately(batch);
+    if (outcome === 'written') batch.forEach(markWritten);
+    return batch.map(() => outcome);
+  };
+
+  const writeSeparately = async (batch: readonly Counted<Numbered>[]): Promise<WriteOutcome[]> => {
+    for (const row of batch) separated.add(row);
     const live = batch.filter(({ entry }) => !hasExpired(entry));
     if (live.length === 0) return batch.map(() => 'skipped');
     const entries = live.map(({ entry, number }) => ({
       ...entry,
       idempotencyKey: journal?.idempotencyKey(number),
     }));
-    const failures = await store.putMany(keyspace, entries).catch((error: unknown) => {
+    const failures = await store.putMany(keyspace, entries, !overwrite).catch((error: unknown) => {
       live.forEach(markWritten);
       throw error;
     });
@@ -89,7 +118,15 @@ export async function importRows(
         withoutKeys.push(live[i]);
       } else outcomes.set(live[i], failure);
     }
-    for (const [i, outcome] of (await write(withoutKeys)).entries()) outcomes.set(withoutKeys[i], outcome);
+    for (const [i, outcome] of (await writeSeparately(withoutKeys)).entries())
+      outcomes.set(withoutKeys[i], outcome);
+    const existing = live.filter((_, i) => failures[i]?.code === 'HF_PRECONDITION_FAILED');
+    const stored = await store.getMany(
+      keyspace,
+      existing.map(({ entry }) => entry.key),
+    );
+    for (const [i, row] of existing.entries())
+      outcomes.set(row, isSameRow(row.entry, stored[i]) ? 'written' : EXISTS);
     return batch.map((row) => outcomes.get(row) ?? 'skipped');
   };
 
@@ -97,7 +134,7 @@ export async function importRows(
     ...options,
     write,
     keyOf: ({ entry }) => entry.key.toString('base64'),
-    sizeOf: ({ entry }) => entry.bytes.length,
+    sizeOf: ({ entry }) => entry.bytes.length + 2 * entry.key.length,
     batchBytesMax: BATCH_BYTES_MAX,
     concurrency: BATCHES_MAX,
     onSending(lastRow) {
@@ -110,4 +147,15 @@ export async function importRows(
   });
   await guard.confirm();
   return { written, expired: skipped };
+}
+
+/** An export omits the white space of JSON, and through a gateway, an expiry is only kept approximately. */
+function isSameRow(imported: Entry, stored: Entry | undefined): boolean {
+  if (stored === undefined) return false;
+  const { expiresAtMs = stored.expiresAtMs } = imported;
+  const format = ({ bytes, contentType }: Entry): string => JSON.stringify(valueMember(bytes, contentType));
+  return (
+    Number.isFinite(expiresAtMs) === Number.isFinite(stored.expiresAtMs) &&
+    format(imported) === format(stored)
+  );
 }

@@ -1,7 +1,7 @@
 import { isJsonType } from '@holdfast/client';
 import { parseTime } from '@holdfast/import';
 import { formatField } from '@holdfast/io';
-import { parseVerbatimJson } from '@holdfast/json';
+import { isPlainJson, parseVerbatimJson } from '@holdfast/json';
 import type { Entry, Row } from '../store/store.ts';
 
 const TEXT_TYPE = /^text\/[^;]+(?:;\s*charset="?utf-8"?\s*)?$/i;
@@ -59,17 +59,26 @@ export function valueLine(bytes: Buffer, contentType: string): string {
   return text === undefined ? `base64:${base64}` : formatField(text);
 }
 
-export function jsonRow(
-  { key, revision, bytes, contentType, expiresAtMs, lease }: Row,
-  exact = false,
-): JsonRow {
+export function jsonRow(row: Row, exact = false): JsonRow {
+  return { ...headMembers(row), ...valueMember(row.bytes, row.contentType, exact) };
+}
+
+/** The text of {@link jsonRow}. A document that is stored on one line is copied, which is several times as fast as parsing it exactly. */
+export function formatJsonRow(row: Row, exact: boolean): string {
+  const { bytes, contentType } = row;
+  const text = !exact && isJsonType(contentType) && isPlainJson(bytes) ? decodeText(bytes) : undefined;
+  if (text === undefined) return JSON.stringify(jsonRow(row, exact));
+  const head = JSON.stringify(headMembers(row)).slice(0, -1);
+  return `${head},"content_type":${JSON.stringify(contentType)},"value":${text}}`;
+}
+
+function headMembers({ key, revision, expiresAtMs, lease }: Row): JsonRow {
   const expiry = expiresAtMs === undefined ? {} : { expires_at: new Date(expiresAtMs).toISOString() };
   return {
     ...keyMember(key),
     revision,
     ...expiry,
     ...(lease !== undefined && { lease }),
-    ...valueMember(bytes, contentType, exact),
   };
 }
 

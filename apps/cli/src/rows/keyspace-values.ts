@@ -1,6 +1,7 @@
-/** What imports and exports must say about leaderless keyspaces in which a put does not replace the value of its key. */
+/** What the rows of an import do to the values that their keys have. */
 import type { KeyspaceInfo } from '@holdfast/client';
 import type { Output } from '../output.ts';
+import type { ClientStore } from '../store/client-store.ts';
 import { UsageError } from '../usage-error.ts';
 
 /** Why no row can be imported into a keyspace; undefined when rows can, or the keyspace is unknown. */
@@ -16,6 +17,33 @@ export function checkImportTarget(keyspace: KeyspaceInfo | undefined, output: Ou
   if (obstacle !== undefined) throw new UsageError(obstacle);
   if (hasConcurrentValues(keyspace))
     output.note('warning: this keyspace keeps concurrent values, so a row does not replace those of its key');
+}
+
+/**
+ * Whether the rows of an import are written without a condition. An import that needs that, but was not asked to replace rows, can only
+ * fill an empty keyspace.
+ *
+ * @param options `resume`: the first run has found the keyspace empty
+ * @throws UsageError
+ */
+export async function chooseOverwrite(
+  store: ClientStore,
+  keyspace: KeyspaceInfo | undefined,
+  options: { readonly keyspace: string } & Partial<
+    Readonly<Record<'overwrite' | 'generateKeys' | 'allowRepeatedKeys' | 'resume', boolean | undefined>>
+  >,
+): Promise<boolean> {
+  if (options.overwrite === true || options.generateKeys === true || hasConcurrentValues(keyspace))
+    return true;
+  const isLeaderless = typeof keyspace?.replication === 'object';
+  if (!isLeaderless && options.allowRepeatedKeys !== true) return false;
+  if (options.resume === true) return true;
+  const rows = await Array.fromAsync(store.scan(options.keyspace, { limit: 1, keysOnly: true }));
+  if (rows.length === 0) return true;
+  const cause = isLeaderless ? 'into a leaderless keyspace' : 'with --allow-repeated-keys';
+  throw new UsageError(
+    `${options.keyspace} has rows, and an import ${cause} would replace those with the same keys: add --overwrite`,
+  );
 }
 
 export function hasConcurrentValues(keyspace: KeyspaceInfo | undefined): boolean {

@@ -10,7 +10,7 @@ import { parseVerbatimJson } from '@holdfast/json';
 import type { Entry, Row } from '../store/store.ts';
 import { UsageError } from '../usage-error.ts';
 import type { Numbered } from './import-rows.ts';
-import { toEntry, type JsonRow, jsonRow, decodeBase64, decodeText, RowError } from './json-row.ts';
+import { toEntry, type JsonRow, formatJsonRow, decodeBase64, decodeText, RowError } from './json-row.ts';
 
 /** `key` and `value` are text unless `encoding` is `base64`. The default content type is plain text. */
 const CSV_COLUMNS = ['key', 'value', 'content_type', 'encoding', 'expires_at'] as const;
@@ -35,7 +35,7 @@ export function createRowCsvWriter(isRaw: boolean): CsvWriter {
 
 /** Formats a row with its line end: as JSON, or with a writer as CSV. @param exact encode all values as base64. */
 export function formatLine(row: Row, exact: boolean, csv?: CsvWriter): string {
-  if (csv === undefined) return `${JSON.stringify(jsonRow(row, exact))}\n`;
+  if (csv === undefined) return `${formatJsonRow(row, exact)}\n`;
   const key = decodeText(row.key);
   // An import takes text without a content type for plain text.
   const value = exact || row.contentType === '' ? undefined : decodeText(row.bytes);

@@ -173,22 +173,58 @@ export class ClientStore implements AsyncDisposable {
   }
 
   /**
+   * Writes entries without an expiry time in one transaction.
+   *
+   * @returns `refused` if a key has a value, or they have to be written separately for another reason
+   * @throws ClusterError when the outcome is unknown.
+   */
+  async putTogether(
+    keyspace: string,
+    entries: readonly Entry[],
+    { ifAbsent, idempotencyKey }: Pick<WriteOptions, 'ifAbsent' | 'idempotencyKey'>,
+  ): Promise<'written' | 'refused' | WriteFailure> {
+    const transaction = this.#keyspace(keyspace).atomic();
+    try {
+      for (const entry of entries) {
+        if (ifAbsent === true) transaction.check(entry.key, { exists: false });
+        transaction.set(entry.key, entry.bytes, { contentType: entry.contentType, ttlMs: toTtlMs(entry) });
+      }
+      return (await transaction.commit({ idempotencyKey })).committed ? 'written' : 'refused';
+    } catch (error) {
+      if (!(error instanceof HoldfastError)) throw error;
+      if (error.outcome !== 'not_applied') throw toClusterError(error);
+      return error.retryable ? toWriteFailure(error) : 'refused';
+    }
+  }
+
+  /** The values of these keys, in order. */
+  async getMany(keyspace: string, keys: readonly Buffer[]): Promise<readonly (Entry | undefined)[]> {
+    const items = await this.#keyspace(keyspace).getMany(keys);
+    return items.map((item, i) => item && { ...item, key: keys[i], bytes: copy(item.value) });
+  }
+
+  /**
    * Writes entries independently, and returns the failure of each, in order.
    *
    * @throws ClusterError when the outcome of an entry is unknown.
    */
-  async putMany(keyspace: string, entries: readonly Entry[]): Promise<readonly (WriteFailure | undefined)[]> {
+  async putMany(
+    keyspace: string,
+    entries: readonly Entry[],
+    ifAbsent: boolean,
+  ): Promise<readonly (WriteFailure | undefined)[]> {
     const values = this.#keyspace(keyspace);
     const batch = this.#client.batch();
-    const exact = await Promise.all(entries.map((entry) => this.#putWithExactExpiry(keyspace, entry)));
+    const exact = await Promise.all(
+      entries.map((entry) => this.#putWithExactExpiry(keyspace, entry, ifAbsent)),
+    );
     const settled = entries.map((entry, i) => {
       if (exact[i] !== undefined) return exact[i];
       try {
-        batch.set(values, entry.key, entry.bytes, {
-          contentType: entry.contentType,
-          ttlMs: toTtlMs(entry),
-          idempotencyKey: entry.idempotencyKey,
-        });
+        const { key, bytes, contentType, idempotencyKey } = entry;
+        const options = { contentType, ttlMs: toTtlMs(entry), idempotencyKey };
+        if (ifAbsent) batch.compareAndSet(values, key, bytes, { ...options, ifAbsent });
+        else batch.set(values, key, bytes, options);
         return undefined;
       } catch (error) {
         if (error instanceof HoldfastError) return error;
@@ -206,15 +242,18 @@ export class ClientStore implements AsyncDisposable {
     let next = 0;
     return settled.map((outcome) => {
       const result = outcome ?? results[next++];
-      if (!(result instanceof HoldfastError)) return undefined;
-      const failure = toClusterError(result);
-      const { code, message, retryable } = failure;
-      return { code, message, retryable, fatal: isOfConnection(result) ? failure : undefined };
+      if (result instanceof HoldfastError) return toWriteFailure(result);
+      const isSwapped = (result as { readonly swapped?: boolean }).swapped !== false;
+      return isSwapped ? undefined : toWriteFailure(new HoldfastError('HF_PRECONDITION_FAILED'));
     });
   }
 
   /** Undefined when the entry is left to a batch: it does not expire, or a gateway is used, which takes only durations. */
-  async #putWithExactExpiry(keyspace: string, entry: Entry): Promise<HoldfastError | 'written' | undefined> {
+  async #putWithExactExpiry(
+    keyspace: string,
+    entry: Entry,
+    ifAbsent: boolean,
+  ): Promise<HoldfastError | 'written' | undefined> {
     const { key, bytes: value, contentType, expiresAtMs, idempotencyKey } = entry;
     if (expiresAtMs === undefined || !Number.isFinite(expiresAtMs)) return undefined;
     // The nodes would take it as a time, but a file must not depend on the kind of connection.
@@ -228,7 +267,7 @@ export class ClientStore implements AsyncDisposable {
     try {
       await this.#execute({
         ...put,
-        ...write(keyspace, { idempotencyKey }),
+        ...write(keyspace, { idempotencyKey, ifAbsent }),
         ttlMs: { atMs: expiresAtMs },
       });
       return 'written';
@@ -278,6 +317,12 @@ function write(
     ...(ifAbsent ? { condition: Condition.absent } : {}),
     ...(idempotencyKey === undefined ? {} : { idempotencyKey: Buffer.from(idempotencyKey) }),
   };
+}
+
+function toWriteFailure(error: HoldfastError): WriteFailure {
+  const failure = toClusterError(error);
+  const { code, message, retryable } = failure;
+  return { code, message, retryable, fatal: isOfConnection(error) ? failure : undefined };
 }
 
 function copy(bytes: Uint8Array): Buffer {

@@ -17,7 +17,7 @@ import { useEffect, useMemo } from 'preact/hooks';
 import { describeError } from '../api/request.ts';
 import { changes, type Resource } from '../api/resource.ts';
 import { addSampledFields, type Field } from '../data/fields.ts';
-import { findActive, findValueKind, rememberKeyspaces } from '../keyspaces/keyspaces.ts';
+import { findActive, findValueKind, rememberKeyspaces, isStrong } from '../keyspaces/keyspaces.ts';
 import { readSchema } from '../keyspaces/schema.ts';
 import { download } from '../parts/download.ts';
 import { bytes, quantity } from '../parts/format.ts';
@@ -121,6 +121,7 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
   const csvOptions = useSignal<CsvOptions & { readonly encoding?: string }>({});
   const types = useSignal<ReadonlyMap<string, ColumnType>>(new Map());
   const chosenKey = useSignal<readonly string[] | undefined>(undefined);
+  const replaces = useSignal(false);
   const allowsRepeats = useSignal(false);
   const run = useSignal<Run | undefined>(undefined);
   const refusals = useMemo<Refusal[]>(() => [], []);
@@ -167,6 +168,7 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
     [plan],
   );
   const keepsAll = findValueKind(keyspace) === 'concurrent';
+  const overwrite = keepsAll || key.length === 0 || replaces.value || allowsRepeats.value;
 
   const start = async (): Promise<void> => {
     const pass = { file, encoding, signal: stop.signal, onProgress };
@@ -175,6 +177,10 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
     problem.value = '';
     try {
       enter('Checking the keys');
+      if (!overwrite && !isStrong(keyspace))
+        throw new Error(
+          'a leaderless keyspace cannot tell which rows exist. Choose "Replace rows that exist".',
+        );
       if (key.length > 0 && !allowsRepeats.value && !keepsAll) await checkKeys(pass, plan);
       await checkKeyspace((name) => name === keyspace);
     } catch (error) {
@@ -186,6 +192,7 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
       enter('Writing');
       await writeDocuments(readDocuments(pass, plan), {
         keyspace,
+        overwrite,
         signal: stop.signal,
         onWritten(rows) {
           counts.written += rows;
@@ -247,7 +254,12 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
     <Modal title={title} isWide onClose={onClose}>
       <p class="quiet-text">
         {bytes(file.size)} of {isCsv(file) ? 'CSV' : 'JSON'}. Each record becomes a document, and{' '}
-        {keepsAll ? 'is added to the values of its key' : 'replaces any row that has its key'}.
+        {keepsAll
+          ? 'is added to the values of its key'
+          : overwrite
+            ? 'replaces any row that has its key'
+            : 'is refused if its key has another value'}
+        .
       </p>
       {contents === undefined && inspected.problem === undefined && (
         <progress class="loading" value={share.value} aria-label="Reading the file" />
@@ -349,6 +361,17 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
         </div>
       )}
       <div class="tools column-choice">
+        {key.length > 0 && !keepsAll && (
+          <label>
+            <input
+              type="checkbox"
+              checked={overwrite}
+              disabled={allowsRepeats.value}
+              onChange={() => (replaces.value = !replaces.value)}
+            />
+            Replace rows that exist
+          </label>
+        )}
         {key.length > 0 && !keepsAll && (
           <label>
             <input

@@ -13,9 +13,12 @@ import { isStrong } from '../keyspaces/keyspaces.ts';
 const BATCH_BYTES = 1024 * 1024;
 /** Of one request whose response is lost. */
 const SENDS = 3;
+const EXISTS = 'HF_PRECONDITION_FAILED';
 
 interface WriteOptions {
   readonly keyspace: string;
+  /** Otherwise a row is refused if its key has another value. */
+  readonly overwrite: boolean;
   /** Ends the import between two batches. */
   readonly signal: AbortSignal;
   readonly onWritten: (rows: number) => void;
@@ -25,14 +28,14 @@ interface WriteOptions {
 /** Writes documents through the admin app, one batch at a time. @throws Error when the cluster fails, or an outcome is unknown */
 export async function writeDocuments(
   records: AsyncIterable<KeyedDocument | Unreadable>,
-  { keyspace, signal, onWritten, onRefused }: WriteOptions,
+  { keyspace, overwrite, signal, onWritten, onRefused }: WriteOptions,
 ): Promise<void> {
   const write = async (batch: readonly KeyedDocument[]): Promise<WriteOutcome[]> => {
     signal.throwIfAborted();
     // A document of this size is alone in its batch.
     if (sizeOf(batch[0]) > 1.5 * BATCH_BYTES)
       return [{ code: 'HF_VALUE_TOO_LARGE', message: 'it is larger than a row can be', retryable: false }];
-    const failures = await sendBatch(keyspace, batch);
+    const failures = await excuseEqualRows(keyspace, batch, await sendBatch({ keyspace, overwrite }, batch));
     onWritten(failures.filter((failure) => failure === undefined).length);
     const unknown = failures.find((failure) => failure !== undefined && mayHaveApplied(failure));
     if (unknown === undefined) return failures.map(toOutcome);
@@ -61,20 +64,40 @@ function sizeOf({ bytes, key }: KeyedDocument): number {
 function toOutcome(failure: RequestError | undefined): WriteOutcome {
   if (failure === undefined) return 'written';
   const { code, message, status, isRetryable } = failure;
+  if (code === EXISTS) return { code, message: 'its key has another value', retryable: false };
   const isFatal = isRetryable || status >= 500 || status === 401 || code === 'HF_KEYSPACE_NOT_FOUND';
   return { code, message, retryable: isRetryable, fatal: isFatal ? failure : undefined };
 }
 
-/** The failure of each row; undefined if it was written. After a lost response, it is sent again with the same idempotency key. */
-async function sendBatch(
+/** A row that its key has already counts as written, so that an interrupted import can be repeated. */
+async function excuseEqualRows(
   keyspace: string,
   batch: readonly KeyedDocument[],
-  idempotency = isStrong(keyspace) ? once() : undefined,
+  failures: readonly (RequestError | undefined)[],
+): Promise<readonly (RequestError | undefined)[]> {
+  const existing = batch.filter((_, i) => failures[i]?.code === EXISTS);
+  if (existing.length === 0) return failures;
+  const operations = existing.map(({ key }) => ({ op: 'get', keyspace, key }));
+  const response = await request('v1/gateway/batch', {
+    method: 'POST',
+    headers: { 'content-type': 'application/json' },
+    body: JSON.stringify({ details: true, operations }),
+  });
+  const { results } = (await response.json()) as { readonly results: readonly { base64?: string }[] };
+  const equal = new Set(existing.filter(({ bytes }, i) => results[i].base64 === bytes.toBase64()));
+  return failures.map((failure, i) => (equal.has(batch[i]) ? undefined : failure));
+}
+
+/** The failure of each row; undefined if it was written. After a lost response, it is sent again with the same idempotency key. */
+async function sendBatch(
+  target: Pick<WriteOptions, 'keyspace' | 'overwrite'>,
+  batch: readonly KeyedDocument[],
+  idempotency = isStrong(target.keyspace) ? once() : undefined,
   sendsLeft = SENDS - 1,
 ): Promise<readonly (RequestError | undefined)[]> {
+  const common = `"keyspace":${JSON.stringify(target.keyspace)}${target.overwrite ? '' : ',"if_absent":true'}`;
   const operations = batch.map(
-    ({ key, text }) =>
-      `{"op":"put","keyspace":${JSON.stringify(keyspace)},"key":${JSON.stringify(key)},"value":${text}}`,
+    ({ key, text }) => `{"op":"put",${common},"key":${JSON.stringify(key)},"value":${text}}`,
   );
   try {
     const response = await request('v1/gateway/batch', {
@@ -90,7 +113,7 @@ async function sendBatch(
     const failure =
       error instanceof RequestError ? error : new RequestError(0, { title: 'The response was lost' });
     if (mayHaveApplied(failure) && idempotency !== undefined && sendsLeft > 0) {
-      const again = await sendBatch(keyspace, batch, idempotency, sendsLeft - 1);
+      const again = await sendBatch(target, batch, idempotency, sendsLeft - 1);
       // Unless the row itself is refused, the first request can still be applied.
       return again.map((one) => (one === undefined || one.code === 'HF_SCHEMA_VIOLATION' ? one : failure));
     }
@@ -99,8 +122,8 @@ async function sendBatch(
       return batch.map(() => failure);
     const half = Math.ceil(batch.length / 2);
     return [
-      ...(await sendBatch(keyspace, batch.slice(0, half))),
-      ...(await sendBatch(keyspace, batch.slice(half))),
+      ...(await sendBatch(target, batch.slice(0, half))),
+      ...(await sendBatch(target, batch.slice(half))),
     ];
   }
 }

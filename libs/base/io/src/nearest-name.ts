@@ -1,10 +1,14 @@
-/** Most edits: a third of the name, and at most this many. */
+/** Most edits for a name of any length. */
 const EDITS_MAX = 4;
 
 /** The most similar name of `names` for a misspelled one; undefined if none is similar. Not case-sensitive. */
-export function nearestName(name: string, names: Iterable<string>): string | undefined {
+export function nearestName(
+  name: string,
+  names: Iterable<string>,
+  editsMax: number = name.length / 3,
+): string | undefined {
   let nearest: string | undefined;
-  let fewest = Math.min(EDITS_MAX, Math.floor(name.length / 3)) + 1;
+  let fewest = Math.min(EDITS_MAX, Math.floor(editsMax)) + 1;
   for (const candidate of names) {
     if (Math.abs(candidate.length - name.length) >= fewest) continue;
     const edits = editsBetween(name.toLowerCase(), candidate.toLowerCase());

@@ -57,7 +57,7 @@ export function findPossibleTypes(
 }
 
 /** The alternatives that list a member, or that are open to any; all of them if none lists it. */
-function listDeclaring(
+export function listDeclaring(
   alternatives: readonly SchemaNode[],
   step: PathStep | undefined,
   meter: Meter,

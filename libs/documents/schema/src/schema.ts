@@ -4,6 +4,7 @@ import { declaresDecimal, type PointerToken } from './decimal-fields.ts';
 import { compileDefinition, type SchemaDefinition } from './definition.ts';
 import { findName, findPointer, findRepeatedName, toSegment } from './json-text.ts';
 import { findRowKey, type KeySchema } from './key-rule.ts';
+import { listLabels } from './listed-labels.ts';
 import { listOtherNames } from './listed-names.ts';
 import { LimitError, Meter, VALIDATION_STEPS_MAX } from './meter.ts';
 import { declaresMember, findPossibleTypes, type PathStep } from './possible-types.ts';
@@ -101,6 +102,11 @@ export class Schema {
   /** See {@link listOtherNames}. */
   listOtherNames(path: readonly PathStep[], name: string): readonly string[] | undefined {
     return listOtherNames(this.#root, path, name);
+  }
+
+  /** See {@link listLabels}. */
+  listLabels(path: readonly PathStep[]): ReadonlySet<string> | undefined {
+    return listLabels(this.#root, path);
   }
 
   /** Whether it names this member of the document. */

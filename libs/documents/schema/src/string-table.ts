@@ -12,6 +12,10 @@ export class StringTable<T> {
     this.#values = sorted.map(([, value]) => value);
   }
 
+  get keys(): readonly Uint8Array[] {
+    return this.#keys;
+  }
+
   get values(): readonly T[] {
     return this.#values;
   }

@@ -298,25 +298,28 @@ class StatementBinder {
   #assignments(keyspace: string, assignments: readonly Assignment<Syntax>[]): readonly Assignment[] {
     return assignments.map(({ path, value }) => {
       const field = { keyspace, steps: path };
-      return { path, value: this.#assigned(field, value, this.#named.has(encodeFieldName(field))) };
+      const assigned = this.#assigned(field, value);
+      if (this.#named.has(encodeFieldName(field)))
+        this.#expressions.given.add({ ...field, isList: false, use: 'assigned' }, value);
+      return { path, value: assigned };
     });
   }
 
-  /** The parts of `{…}` and `[…]` are assigned to the parts of their field. @param isNamed the schema must list the members */
-  #assigned({ keyspace, steps }: FieldName, syntax: Syntax, isNamed: boolean): Expression {
+  /** The parts of `{…}` and `[…]` are assigned to the parts of their field. */
+  #assigned({ keyspace, steps }: FieldName, syntax: Syntax): Expression {
     const { build, bind, fields } = this.#expressions;
     const type = fields.findType({ keyspace, steps });
-    if (type === undefined) return bind(syntax);
-    if (syntax.kind !== 'call' || syntax.name !== `JSON_${toFamily(type)?.toUpperCase()}`)
+    if (
+      type === undefined ||
+      syntax.kind !== 'call' ||
+      syntax.name !== `JSON_${toFamily(type)?.toUpperCase()}`
+    )
       return build.types.assign(bind(syntax), type, formatPath(steps) || '_value');
     const parts = syntax.operands.map((part, i) => {
-      if (type !== 'object')
-        return this.#assigned({ keyspace, steps: [...steps, ALL_ELEMENTS] }, part, isNamed);
+      if (type !== 'object') return this.#assigned({ keyspace, steps: [...steps, ALL_ELEMENTS] }, part);
       const name = i % 2 === 1 ? syntax.operands[i - 1] : undefined;
       if (name?.kind !== 'literal' || typeof name.value !== 'string') return bind(part);
-      const member = { keyspace, steps: [...steps, name.value], at: name.at };
-      if (isNamed) fields.fields.push(member);
-      return this.#assigned(member, part, isNamed);
+      return this.#assigned({ keyspace, steps: [...steps, name.value] }, part);
     });
     return build.call(syntax.name, syntax.at, parts);
   }

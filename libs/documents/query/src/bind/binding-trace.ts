@@ -134,6 +134,7 @@ export class BindingTrace {
     return {
       findType: (field) => ask(['findType', field.keyspace, field.steps], (of) => of.findType(field)),
       declares: (...member) => ask(['declares', member], (of) => of.declares(...member)),
+      isAccepted: (keyspace) => ask(['isAccepted', keyspace], (of) => of.isAccepted(keyspace)),
       findKey: (keyspace) => ask(['findKey', keyspace], (of) => of.findKey(keyspace)),
     };
   }

@@ -35,6 +35,19 @@ export interface FieldName {
 /** A field that a statement expects in stored rows. */
 export interface NamedField extends FieldName {
   readonly at: number;
+  /** The statement gives a value for the field at that position. */
+  readonly given?: GivenValue;
+}
+
+export interface GivenValue {
+  /** `name`: the field is a member in `{…}`. `timestamp`: a computed time, which has a time of day. */
+  readonly source: { readonly text: string } | { readonly parameter: number } | 'name' | 'timestamp';
+  /** It is an array of values for the field, as after `IN`. */
+  readonly isList: boolean;
+  /** Only a `compared` value must be a label of its enum. A `related` one is ordered against the field, or meets other values too. */
+  readonly use: 'compared' | 'assigned' | 'related';
+  /** The field that the statement names, of which this one can be a part. */
+  readonly written: readonly Step[];
 }
 
 /** What the schemas of keyspaces declare about fields. */
@@ -44,6 +57,12 @@ export interface FieldTypes {
   declares(keyspace: string, member: string): boolean;
   /** The key attributes of a table of DynamoDB; undefined for another keyspace. */
   findKey(keyspace: string): KeySchema | undefined;
+  /**
+   * Whether the text has been accepted before, possibly by an earlier release, so that a probable mistake in it is not refused.
+   *
+   * @param keyspace for a condition that stands alone
+   */
+  isAccepted(keyspace: string | undefined): boolean;
 }
 
 /** `json` is the type that the value shows. A time or a duration is a string of ISO 8601, and a decimal is a number; or each is an array of those. */
@@ -120,6 +139,7 @@ export function toPinnedTypes({ times, types, tables }: Omit<PinnedBindings, 'no
       return names.has(name) ? 'time' : names.has(toElementsName(name)) ? 'time[]' : types?.[name];
     },
     declares: () => false,
+    isAccepted: () => true,
     findKey: (name) => tables?.find(({ keyspace }) => keyspace === name)?.key,
   };
 }

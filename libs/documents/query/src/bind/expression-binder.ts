@@ -19,6 +19,7 @@ import { ExpressionBuilder, isConstant, type SubqueryResult } from './expression
 import { withKeyGuard } from './key-guard.ts';
 import { FieldBinder } from './field-binder.ts';
 import { formatExpression } from './format-expression.ts';
+import { GivenValues, type Place, toElements } from './given-values.ts';
 import { findResultType } from './signatures.ts';
 import type { Fail } from './type-checker.ts';
 import { toArrayType, withType } from './types.ts';
@@ -38,6 +39,7 @@ export class ExpressionBinder {
   readonly fail: Fail;
   readonly build: ExpressionBuilder;
   readonly fields: FieldBinder;
+  readonly given: GivenValues;
   /** Binds a subquery, and returns its first column. */
   bindSubquery: ((subquery: Subquery) => Expression | undefined) | undefined;
   /** In HAVING and ORDER BY of groups and joins: the types of the columns of the result, by their names. The planner substitutes them. */
@@ -64,15 +66,23 @@ export class ExpressionBinder {
     this.#parameterTypes = bindings.parameters.map(({ type }) => type);
     this.#hasTime = bindings.nowMs !== undefined;
     this.#results = bindings.results;
-    this.build = new ExpressionBuilder(this.fail, bindings.types !== undefined);
+    const { types } = bindings;
+    this.build = new ExpressionBuilder(
+      this.fail,
+      types !== undefined,
+      () => types?.isAccepted(keyspace) === false,
+    );
     this.#calendar = new CalendarBinder(this.build, this.bind, this.fail);
-    this.fields = new FieldBinder(bindings.types, this.fail, keyspace);
+    this.fields = new FieldBinder(types, this.fail, keyspace);
+    this.given = new GivenValues(this.fields.fields, this.bind);
   }
 
   readonly bind = (syntax: Syntax): Expression => {
     let expression = this.#bound.get(syntax);
-    if (expression === undefined)
+    if (expression === undefined) {
       this.#bound.set(syntax, (expression = this.#calendar.keepLocal(syntax, this.#bind(syntax))));
+      this.#relateOperands(syntax);
+    }
     return expression;
   };
 
@@ -165,6 +175,43 @@ export class ExpressionBinder {
       case 'subquery':
         return build[syntax.use === 'values' ? 'subqueryArray' : 'subqueryValue'](at, this.#subquery(syntax));
     }
+  }
+
+  /** Finds the operands that meet each other in an expression that has been bound. */
+  #relateOperands(syntax: Syntax): void {
+    if (syntax.kind === 'in') {
+      for (const item of syntax.items) this.#relate(syntax.operand, item, 'compared');
+    } else if (syntax.kind === 'element') {
+      this.#relate(syntax.operand, syntax.array, 'compared', true);
+    } else if (syntax.kind === 'comparison' || syntax.kind === 'quantifiedComparison') {
+      const { left, operator } = syntax;
+      const use = operator === '=' || operator === '<>' ? 'compared' : 'related';
+      if (syntax.kind === 'quantifiedComparison') return this.#relate(left, syntax.array, use, true);
+      const { right } = syntax;
+      if (left.kind !== 'row' || right.kind !== 'row') return this.#relate(left, right, use);
+      for (const [i, one] of left.operands.entries()) this.#relate(one, right.operands[i], use);
+    } else if (syntax.kind === 'call') {
+      const { name, operands } = syntax;
+      const [first, second] = operands;
+      if (name === 'NULLIF' || name === 'ARRAY_OVERLAP') this.#relate(first, second, 'compared');
+      else if (name === 'ARRAY_REMOVE') this.#relate(second, first, 'compared', true);
+      else if (name === 'ARRAY_APPEND') this.#relate(second, first, 'related', true);
+    }
+  }
+
+  /** If one of two operands is a field, the other one is a value for it. @param isArray the elements of `other` are meant */
+  #relate(one: Syntax, other: Syntax, use: Place['use'], isArray = false): void {
+    const [first, second] = [this.#bound.get(one), this.#bound.get(other)];
+    if (first === undefined || second === undefined) return;
+    const [place, otherPlace] = [first, second].map((side) => this.fields.findPlace(side, use));
+    if (place !== undefined && !(isArray && place.isList))
+      this.given.add(isArray ? { ...place, isList: true } : place, other);
+    if (otherPlace !== undefined) this.given.add(isArray ? toElements(otherPlace) : otherPlace, one);
+    if (use !== 'compared') return;
+    if (isTypeCall(first))
+      for (const name of other.kind === 'call' && other.name === 'JSON_ARRAY' ? other.operands : [other])
+        this.build.types.checkTypeName(this.bind(name));
+    if (isTypeCall(second)) this.build.types.checkTypeName(first);
   }
 
   #parameter({ at, number }: Of<'parameter'>): Expression {
@@ -328,6 +375,10 @@ export class ExpressionBinder {
       column: subquery.use === 'exists' ? undefined : column,
     };
   }
+}
+
+function isTypeCall(expression: Expression): boolean {
+  return expression.kind === 'call' && expression.name === 'TYPE';
 }
 
 function countChars(value: Value): number {

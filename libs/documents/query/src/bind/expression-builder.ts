@@ -23,7 +23,7 @@ import {
 import { isTextFunction } from '@holdfast/index';
 import type { WrittenType } from '../language/ast.ts';
 import { deriveConstant, testConstants } from './binding-trace.ts';
-import { CASTS, findResultType, SIGNATURES } from './signatures.ts';
+import { CASTS, findResultType, isIntervalList, SIGNATURES } from './signatures.ts';
 import { type Fail, TypeChecker } from './type-checker.ts';
 import { computedNull, PREDICATES, toArrayType, toElementType, toFamily, typeOf, withType } from './types.ts';
 
@@ -62,9 +62,10 @@ export class ExpressionBuilder {
   #listedElements = 0;
   #listedChars = 0;
 
-  constructor(fail: Fail, knowsSchemas: boolean) {
+  /** See {@link TypeChecker}. */
+  constructor(fail: Fail, knowsSchemas: boolean, isNew: () => boolean) {
     this.#fail = fail;
-    this.types = new TypeChecker(fail, this.#budget, knowsSchemas);
+    this.types = new TypeChecker(fail, this.#budget, knowsSchemas, isNew);
   }
 
   /** Called at the end of the statement. */
@@ -370,8 +371,13 @@ export class ExpressionBuilder {
     const { types } = this;
     const [array, other] = operands;
     const subject = (): string => `an element of ${types.quote(array) ?? 'the array'}`;
-    if (name === 'JSON_ARRAY' && operands.some(({ type }) => type === 'interval'))
+    if (name === 'JSON_ARRAY' && isIntervalList(operands))
       return operands.map((operand) => types.toSortable(operand));
+    if (name === 'JSON_ARRAY' || name === 'JSON_OBJECT')
+      return operands.map((operand) => types.embed(operand));
+    if (name === 'ARRAY_REMOVE' && toElementType(array.type) === undefined) return operands;
+    if (name === 'ARRAY_APPEND' && array.type === 'interval[]')
+      return [array, types.conform(other, computedNull(array.at, 'interval'))];
     if (name === 'ARRAY_APPEND' || name === 'ARRAY_REMOVE')
       return [array, types.assign(other, toElementType(array.type), subject())];
     if (name === 'ARRAY_OVERLAP') {

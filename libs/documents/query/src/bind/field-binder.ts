@@ -10,6 +10,7 @@ import {
 import { formatPath } from '@holdfast/index';
 import type { Syntax } from '../language/ast.ts';
 import { encodeFieldName, type FieldName, type FieldTypes, type NamedField } from './bindings.ts';
+import type { Place } from './given-values.ts';
 import type { Fail } from './type-checker.ts';
 import { affectsResults, toArrayType, toElementType, withType } from './types.ts';
 
@@ -21,6 +22,8 @@ interface Origin extends FieldName {
   readonly isList: boolean;
   /** The path begins with `_value`, so the schema need not declare it. */
   readonly isExplicit?: boolean | undefined;
+  /** The value can also be another one, as for `COALESCE`. */
+  readonly isInherited?: boolean;
 }
 
 /** Gives fields, and the variables that stand for their elements, the types that the schemas declare. */
@@ -94,8 +97,16 @@ export class FieldBinder {
   /** An expression whose value is that of one of its operands, such as `COALESCE(items, [])`, has the origin of the first field. */
   inherit(result: Expression, operands: readonly Expression[]): Expression {
     const origin = operands.map((operand) => this.#origins.get(operand)).find(Boolean);
-    if (origin !== undefined) this.#origins.set(result, origin);
+    if (origin !== undefined) this.#origins.set(result, { ...origin, isInherited: true });
     return result;
+  }
+
+  /** Where the value of an expression belongs; undefined unless it is a field whose names the schema must declare. */
+  findPlace(expression: Expression, use: Place['use']): Place | undefined {
+    const origin = this.#origins.get(expression);
+    if (origin === undefined || origin.isExplicit === true || origin.steps.length === 0) return undefined;
+    const { keyspace, steps, isList, isInherited } = origin;
+    return { keyspace, steps, isList, use: use === 'compared' && isInherited === true ? 'related' : use };
   }
 
   /** The variables that `bind` declares end with it. */

@@ -17,6 +17,7 @@ import { QueryError } from '../language/query-error.ts';
 import { TokenStream } from '../language/token-stream.ts';
 import type { BoundStatement } from './bind-statement.ts';
 import {
+  type Bindings,
   type FieldTypes,
   findUnusedParameter,
   PARAMETER_TYPES,
@@ -69,6 +70,7 @@ type BindArguments = readonly [condition: FieldCondition, keyspace: string, type
 
 export interface BoundCondition extends Pick<BoundStatement, 'fields'> {
   readonly expression: Expression;
+  readonly parameters: Bindings['parameters'];
 }
 
 /** `NOW()` stays the time at which it is evaluated. @throws QueryError, QueryRequestError, CostError */
@@ -81,11 +83,8 @@ export function bindCondition(
   if (parameters.length > PARAMETERS_MAX)
     throw new QueryError('', 0, `it has more than ${PARAMETERS_MAX} parameters`);
   const parsed = parseCondition(text);
-  const binder = new ExpressionBinder(
-    text,
-    { parameters: parseParameters(condition), nowMs: undefined, types },
-    keyspace,
-  );
+  const values = parseParameters(condition);
+  const binder = new ExpressionBinder(text, { parameters: values, nowMs: undefined, types }, keyspace);
   const expression = binder.condition(parsed.condition);
   binder.build.finish();
   const unused = findUnusedParameter(parsed, parameters.length);
@@ -95,7 +94,7 @@ export function bindCondition(
   const aggregate = findExpression(expression, ({ kind }) => kind === 'aggregate');
   if (aggregate !== undefined)
     binder.fail(aggregate.at, 'this condition is about one row, and has no aggregates');
-  return { expression, fields: binder.fields.fields };
+  return { expression, fields: binder.fields.fields, parameters: values };
 }
 
 /** @returns also its `CONDITION_PROGRAM` @throws the errors that {@link toConditionError} converts */
@@ -117,7 +116,7 @@ export function compileWithSchema(
     keyspace,
     toFieldTypes(() => schema),
   );
-  const error = findFieldError(condition.text, compiled.fields, () => schema);
+  const error = findFieldError(condition.text, compiled.fields, () => schema, compiled.parameters);
   if (error !== undefined) throw error;
   return compiled;
 }

@@ -1,9 +1,9 @@
 import { ALL_ELEMENTS, type ExpressionType, type Step, type ValueType } from '@holdfast/expression';
-import { formatPath } from '@holdfast/index';
 import { LruMap, nearestName } from '@holdfast/io';
 import { ANY_TYPE, JsonType, Schema, type SchemaDefinition } from '@holdfast/schema';
+import { formatExplicit, formatField } from './given-values.ts';
 import { type KeyspaceSchema, NO_SCHEMA } from './schema-catalog.ts';
-import { toArrayType } from './types.ts';
+import { affectsResults, toArrayType } from './types.ts';
 
 /** Answers that are kept for one schema, and the longest question, in characters. */
 const CACHED_ANSWERS = 1024;
@@ -36,13 +36,21 @@ export function toKeyspaceSchema(definition: SchemaDefinition | undefined): Keys
       if (key.length <= QUESTION_CHARS) known.set(key, entry);
       return entry.result as Answer;
     };
+  const findCachedProblem = cached('name', (steps: readonly Step[]) => findNameProblem(schema, steps));
   return {
     ...NO_SCHEMA,
     key: definition.key,
-    findNameProblem: cached('name', (steps: readonly Step[]) => findNameProblem(schema, steps)),
+    findNameProblem: (steps, written) => {
+      const problem = findCachedProblem(steps);
+      return problem && `${problem} ${written ? formatExplicit(written) : formatField(['_value', ...steps])}`;
+    },
     ...(affectsBinding(definition) && {
       findType: cached('type', (steps: readonly Step[]) => findType(schema, steps)),
       declares: cached('declares', (member: string) => schema.declares(member)),
+      values: {
+        listLabels: cached('labels', (steps: readonly Step[]) => listLabels(schema, steps)),
+        isDate: cached('date', (steps: readonly Step[]) => isDate(schema, steps)),
+      },
     }),
   };
 }
@@ -59,6 +67,7 @@ export function affectsBinding(definition: SchemaDefinition | undefined): boolea
 export function forStoredDefinitions(schema: KeyspaceSchema): KeyspaceSchema {
   return {
     ...NO_SCHEMA,
+    isForStored: true,
     findType: (steps) => {
       const type = schema.findType(steps);
       return type === 'time' || type === 'time[]' ? type : undefined;
@@ -87,6 +96,22 @@ function findValueType(schema: Schema, steps: readonly Step[]): ValueType | unde
   })?.[0];
 }
 
+/** A time or a duration has other spellings than those of its enum. */
+function listLabels(schema: Schema, steps: readonly Step[]): ReadonlySet<string> | undefined {
+  const labels = schema.listLabels(toPath(steps));
+  return labels === undefined || labels.size === 0 || affectsResults(findValueType(schema, steps))
+    ? undefined
+    : labels;
+}
+
+function isDate(schema: Schema, steps: readonly Step[]): boolean {
+  return (
+    findValueType(schema, steps) === 'time' &&
+    (schema.findDeclaredTypes(toPath(steps), 'date') & JsonType.string) === 0
+  );
+}
+
+/** The text ends before the field to write. */
 function findNameProblem(schema: Schema, steps: readonly Step[]): string | undefined {
   const path = toPath(steps);
   const isPossible = schema.findTypes(path) !== 0;
@@ -97,13 +122,9 @@ function findNameProblem(schema: Schema, steps: readonly Step[]): string | undef
     const isInArray = typeof step === 'string' && findValueType(schema, steps.slice(0, i)) === 'array';
     const meant = isInArray ? steps.toSpliced(i, 0, ALL_ELEMENTS) : nearest && steps.with(i, nearest);
     const hint = meant ? `did you mean ${formatField(meant)}? For` : 'for';
-    return `has no field ${formatField(steps)}: ${hint} a field outside of the schema, write ${formatField(['_value', ...steps])}`;
+    return `has no field ${formatField(steps)}: ${hint} a field outside of the schema, write`;
   }
   return undefined;
-}
-
-function formatField(steps: readonly Step[]): string {
-  return formatPath(steps).slice(0, 200).toWellFormed();
 }
 
 function toPath(steps: readonly Step[]): Parameters<Schema['findTypes']>[0] {

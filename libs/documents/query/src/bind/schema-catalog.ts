@@ -1,7 +1,8 @@
 import type { ExpressionType, Step } from '@holdfast/expression';
 import type { Operation } from '@holdfast/transport';
 import { QueryError } from '../language/query-error.ts';
-import type { FieldTypes, NamedField } from './bindings.ts';
+import type { Bindings, FieldTypes, NamedField } from './bindings.ts';
+import { FieldChecker } from './given-values.ts';
 import type { KeySchema } from '@holdfast/schema';
 
 /** What the binder needs of the schema of one keyspace. */
@@ -14,8 +15,20 @@ export interface KeyspaceSchema {
   readonly key?: KeySchema | undefined;
   findType(steps: readonly Step[]): ExpressionType | undefined;
   declares(member: string): boolean;
-  /** Why a field is probably misspelled, as the rest of a sentence about the schema; undefined if the schema can have it. */
-  findNameProblem(steps: readonly Step[]): string | undefined;
+  /**
+   * Why a field is probably misspelled, as the rest of a sentence about the schema; undefined if the schema can have it.
+   *
+   * @param written for a member of a constant: the field that the statement names
+   */
+  findNameProblem(steps: readonly Step[], written?: readonly Step[]): string | undefined;
+  /** Undefined if the values that a statement gives for fields are not checked. */
+  readonly values?: {
+    /** The strings of the enum of a field; undefined if it has none. */
+    listLabels(steps: readonly Step[]): ReadonlySet<string> | undefined;
+    isDate(steps: readonly Step[]): boolean;
+  };
+  /** It is the view of a stored definition. */
+  readonly isForStored?: boolean;
 }
 
 /** A keyspace, and one of its keys whose range the request needs anyway. */
@@ -49,6 +62,7 @@ export function toFieldTypes(schemaOf: SchemaLookup): FieldTypes {
     findType: ({ keyspace, steps }) => schemaOf(keyspace).findType(steps),
     declares: (keyspace, member) => schemaOf(keyspace).declares(member),
     findKey: (keyspace) => schemaOf(keyspace).key,
+    isAccepted: (keyspace) => keyspace !== undefined && schemaOf(keyspace).isForStored === true,
   };
 }
 
@@ -60,9 +74,12 @@ export function findFieldError(
   text: string,
   fields: readonly NamedField[],
   schemaOf: SchemaLookup,
+  parameters: Bindings['parameters'],
 ): QueryError | undefined {
-  for (const { keyspace, steps, at } of fields) {
-    const problem = schemaOf(keyspace).findNameProblem(steps);
+  const checker = new FieldChecker(parameters);
+  for (const field of fields) {
+    const { keyspace, at } = field;
+    const problem = checker.findProblem(field, schemaOf(keyspace));
     if (problem !== undefined) return new QueryError(text, at, `the schema of ${keyspace} ${problem}`);
   }
   return undefined;

@@ -1,4 +1,4 @@
-import type { Expression, ExpressionType } from '@holdfast/expression';
+import { type Expression, type ExpressionType, isNullLiteral } from '@holdfast/expression';
 import type { WrittenType } from '../language/ast.ts';
 import { affectsResults, type Family, toArrayType, toFamily, typeOf } from './types.ts';
 
@@ -75,10 +75,19 @@ export const CASTS: Readonly<
   INTERVAL: [['interval', 'text'], 'interval'],
 };
 
+/** Whether the elements of `[…]` are durations, of which some are computed. The type of the array then says what its numbers mean. */
+export function isIntervalList(elements: readonly Expression[]): boolean {
+  return (
+    elements.some(({ type }) => type === 'interval') &&
+    elements.every((one) => isNullLiteral(one) || toFamily(one.type) === 'interval')
+  );
+}
+
 /** The type of the result of a function or an aggregate, whose operands have been checked. */
 export function findResultType(name: string, operands: readonly Expression[]): ExpressionType | undefined {
   const types = operands.map(typeOf);
   const [first] = types;
+  if (name === 'JSON_ARRAY' && isIntervalList(operands)) return 'interval[]';
   if (name === 'JSON_ARRAY')
     return toArrayType(
       types.includes('time')

@@ -4,6 +4,7 @@ import {
   type Expression,
   type ExpressionType,
   INTERVAL_CHAR_STEPS,
+  isArray,
   isNull,
   isNullLiteral,
   isNumeric,
@@ -19,10 +20,20 @@ import {
   toInstant,
   toJsonText,
   type TypeName,
+  type Value,
   type WorkBudget,
 } from '@holdfast/expression';
 import { deriveConstant, retypeConstant, testConstants } from './binding-trace.ts';
-import { describeIntervalProblem, describeMismatch, NO_TIME, quote, TIME_ARITHMETIC } from './type-errors.ts';
+import { quoteLabel } from './given-values.ts';
+import {
+  describeIntervalProblem,
+  describeMismatch,
+  INTERVAL_IN_JSON,
+  NO_TIME,
+  quote,
+  TIME_ARITHMETIC,
+  TYPE_NAMES,
+} from './type-errors.ts';
 import {
   affectsResults,
   computedNull,
@@ -55,11 +66,16 @@ export class TypeChecker {
   readonly #fail: Fail;
   readonly #budget: WorkBudget;
   readonly #knowsSchemas: boolean;
+  readonly #isNew: () => boolean;
   /** Of constant arrays, because a parameter can be used many times. */
   readonly #elementTypes = new Map<JsonText, ReadonlySet<TypeName>>();
 
-  /** @param knowsSchemas false for a check in advance, which refuses only what no schema could make valid */
-  constructor(fail: Fail, budget: WorkBudget, knowsSchemas: boolean) {
+  /**
+   * @param knowsSchemas false for a check in advance, which refuses only what no schema could make valid
+   * @param isNew false for such a check too, and for a text that has been accepted before
+   */
+  constructor(fail: Fail, budget: WorkBudget, knowsSchemas: boolean, isNew: () => boolean) {
+    this.#isNew = isNew;
     this.#fail = fail;
     this.#budget = budget;
     this.#knowsSchemas = knowsSchemas;
@@ -175,6 +191,7 @@ export class TypeChecker {
     const family = toFamily(type);
     if (type === undefined || family === undefined) return [undefined, (one) => one];
     const convert = (one: Expression): Expression => {
+      if (one.type === 'interval[]' && type !== one.type) this.embed(one);
       if (isNullLiteral(one) || (this.stored.has(one) && !affectsResults(type))) return one;
       if (type === 'interval' && typeOf(one) === undefined && this.#knowsSchemas)
         this.#fail(one.at, "expected an interval, such as took::interval, or seconds * INTERVAL '1 second'");
@@ -188,9 +205,40 @@ export class TypeChecker {
     ];
   }
 
-  /** The value for a field of a declared type. @param field its name */
+  /**
+   * A value that becomes a part of JSON whose type is not known. An interval is a bare number there, whose unit a reader would have to
+   * guess. It does not become text by itself, because programs for 0.1.0 store its milliseconds.
+   */
+  embed(value: Expression): Expression {
+    const isInterval = value.type === 'interval' || value.type === 'interval[]';
+    return isInterval && !isNullLiteral(value) && this.#isNew()
+      ? this.#fail(value.at, INTERVAL_IN_JSON)
+      : value;
+  }
+
+  /** An operand that is tested for equality with the result of `TYPE`, or an array of those. */
+  checkTypeName(operand: Expression): void {
+    if (operand.kind !== 'literal' || this.stored.has(operand)) return;
+    const findOther = (value: Value, budget: WorkBudget): string | undefined =>
+      (isArray(value) ? listElements(value, budget) : [value])
+        .filter((name) => typeof name === 'string')
+        .find((name) => !TYPE_NAMES.includes(name));
+    if (
+      testConstants([operand], ([value], budget) => findOther(value, budget) === undefined) ||
+      !this.#isNew()
+    )
+      return;
+    const name = quoteLabel(findOther(operand.value, this.#budget) ?? '');
+    this.#fail(
+      operand.at,
+      `TYPE never returns ${name}: write one of ${TYPE_NAMES.map(quoteLabel).join(', ')}`,
+    );
+  }
+
+  /** The value for a field, or for an element. @param type its declared type @param field its name */
   assign(value: Expression, type: ExpressionType | undefined, field: string): Expression {
     const [family, found] = [toFamily(type), typeOf(value)];
+    if (family !== 'interval') this.embed(value);
     if (family === undefined || found === undefined) return value;
     // Both are text in a document.
     if (family === 'text' && (found === 'time' || found === 'duration')) return value;

@@ -37,6 +37,20 @@ export const NO_TIME =
 export const TIME_ARITHMETIC =
   "a time takes + or - with an interval, as in NOW() - INTERVAL '1 day', and - with another time; an interval also takes * and / with a number";
 
+export const INTERVAL_IN_JSON =
+  "a computed duration would lose its unit here: write DURATION(…) for text such as PT1H30M, or (…) / INTERVAL '1 millisecond' for a number of milliseconds";
+
+/** The results of `TYPE`. */
+export const TYPE_NAMES: readonly string[] = [
+  'missing',
+  'null',
+  'boolean',
+  'number',
+  'string',
+  'array',
+  'object',
+];
+
 /** A longer expression is not quoted. */
 const QUOTED_CHARS_MAX = 60;
 /** The binder repeats expressions, so only small ones are formatted at all. */

@@ -164,6 +164,7 @@ function bindPartialCondition({ where = [], whereText }: UniqueIndex): readonly 
   const types: FieldTypes = {
     findType: ({ steps }) => (times.has(formatPath(steps)) ? 'time' : undefined),
     declares: () => false,
+    isAccepted: () => true,
     findKey: () => undefined,
   };
   try {

@@ -148,7 +148,7 @@ export async function bindCurrent(
     const { fields, declared } = bound;
     // An earlier revision can have rows of an earlier schema.
     const isHistorical = (scope.request.revision ?? 0) !== 0 && scope.transaction === undefined;
-    const error = isHistorical ? undefined : findFieldError(parsed.text, fields, schemaOf);
+    const error = isHistorical ? undefined : findFieldError(parsed.text, fields, schemaOf, parameters);
     if (error !== undefined) throw error;
     const granted = new Map<string, GrantedRows>();
     const tables: NonNullable<PinnedBindings['tables']>[number][] = [];

@@ -125,7 +125,7 @@ describe('a statement whose known types cannot match is refused', () => {
     ["SELECT COUNT(*) AS n FROM orders HAVING n > '1'", 'is a number'],
     ["UPDATE orders SET customer_id = '1' WHERE TRUE", 'customer_id is a number'],
     ['UPDATE orders SET paid_at = note WHERE TRUE', 'write CAST(note AS TIMESTAMPTZ)'],
-    ['UPDATE orders SET total = NOW() - paid_at WHERE TRUE', 'EXTRACT(EPOCH FROM'],
+    ['UPDATE orders SET total = NOW() - paid_at WHERE TRUE', "/ INTERVAL '1 millisecond'"],
     ['UPDATE orders SET tags = [1, 2] WHERE TRUE', 'tags[*] is text'],
     ["UPDATE orders SET items = [{qty: '1'}] WHERE TRUE", 'items[*].qty is a number'],
     ["INSERT INTO orders (_key, note) VALUES ('a', 1)", 'note is text'],

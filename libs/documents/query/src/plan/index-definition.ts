@@ -7,6 +7,7 @@ import {
   type IndexFields,
   parseIndexField,
 } from '@holdfast/index';
+import { FieldChecker } from '../bind/given-values.ts';
 import { type KeyspaceSchema, toFieldTypes } from '../bind/schema-catalog.ts';
 import { compileIndexCondition } from './index-condition.ts';
 
@@ -33,8 +34,12 @@ export function compileIndexDefinition(
         );
   const paths = named.map(({ path, steps = [] }) => [...path, ...steps]);
   const checked = paths.filter((_, i) => parseIndexField(written.fields[i].slice(1)).path[0] !== '_value');
-  for (const steps of [...checked, ...(condition?.fields.map((field) => field.steps) ?? [])]) {
-    const problem = schema.findNameProblem(steps);
+  const checker = new FieldChecker([]);
+  for (const field of [
+    ...checked.map((steps) => ({ keyspace, steps, at: 0 })),
+    ...(condition?.fields ?? []),
+  ]) {
+    const problem = checker.findProblem(field, schema);
     if (problem !== undefined) throw new DefinitionError(`the schema of ${keyspace} ${problem}`);
   }
   const fields = named.map((field, i): IndexFields[number] => {

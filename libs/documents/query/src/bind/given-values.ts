@@ -1,0 +1,177 @@
+/**
+ * The constants that a statement compares with a field, or assigns to it, must have the names and the labels of its schema. The binder
+ * only lists them. Each call checks its own, so the values of parameters do not decide a cached plan.
+ */
+import { ALL_ELEMENTS, type Expression, JsonText, type Step, type Value } from '@holdfast/expression';
+import { formatPath } from '@holdfast/index';
+import { nearestName } from '@holdfast/io';
+import type { Syntax } from '../language/ast.ts';
+import type { Bindings, FieldName, GivenValue, NamedField } from './bindings.ts';
+import type { KeyspaceSchema } from './schema-catalog.ts';
+
+/** The work for one statement, beyond which its further constants are not checked. A value counts 1, and a question to the schema more. */
+const WORK_MAX = 2 ** 17;
+const QUESTION_WORK = 64;
+/** Most labels in a message, and their characters. */
+const LISTED_LABELS_MAX = 10;
+const LABEL_CHARS_MAX = 60;
+
+/** The functions whose result is a time with its time of day. */
+const TIMESTAMP_FUNCTIONS: ReadonlySet<string> = new Set(['NOW', 'TIME', 'DATE_TRUNC', 'TIMEZONE']);
+
+/** Where a value belongs in the documents. */
+export interface Place extends FieldName, Pick<GivenValue, 'isList' | 'use'> {}
+
+/** Finds the constants in the values that are given for fields. */
+export class GivenValues {
+  readonly #fields: NamedField[];
+  readonly #bind: (syntax: Syntax) => Expression;
+  #work = 0;
+
+  /** @param fields receives them */
+  constructor(fields: NamedField[], bind: (syntax: Syntax) => Expression) {
+    this.#fields = fields;
+    this.#bind = bind;
+  }
+
+  /** @param syntax its parts have been bound @param written the steps of the field that the statement names */
+  add(place: Place, syntax: Syntax, written: readonly Step[] = place.steps): void {
+    if (++this.#work > WORK_MAX) return;
+    const { keyspace, steps, isList, use } = place;
+    const push = (source: GivenValue['source']): void =>
+      void this.#fields.push({ keyspace, steps, at: syntax.at, given: { source, isList, use, written } });
+    const name = syntax.kind === 'call' ? syntax.name : '';
+    const operands = syntax.kind === 'call' || syntax.kind === 'case' ? syntax.operands : [];
+    if (syntax.kind === 'spelled') this.add(place, syntax.operand, written);
+    else if (syntax.kind === 'parameter') push({ parameter: syntax.number });
+    else if (syntax.kind === 'literal') {
+      if (use === 'compared' && typeof syntax.value === 'string') push({ text: syntax.value });
+    } else if (syntax.kind === 'arithmetic' || TIMESTAMP_FUNCTIONS.has(name)) {
+      if (use === 'assigned' && this.#bind(syntax).type === 'time') push('timestamp');
+    } else if (name === 'JSON_ARRAY') {
+      for (const element of operands) this.add(toElements(place), element, written);
+    } else if (name === 'JSON_OBJECT' && !isList) {
+      for (const [i, key] of operands.entries()) {
+        if (i % 2 === 1 || key.kind !== 'literal' || typeof key.value !== 'string') continue;
+        const member = [...steps, key.value];
+        this.#fields.push({
+          keyspace,
+          steps: member,
+          at: key.at,
+          given: { source: 'name', isList, use, written },
+        });
+        this.add({ ...place, steps: member }, operands[i + 1], written);
+      }
+    } else if (name === 'COALESCE' || syntax.kind === 'case') {
+      for (const [i, result] of operands.entries())
+        if (name === 'COALESCE' || i % 2 === 1 || i === operands.length - 1) this.add(place, result, written);
+    }
+  }
+}
+
+/** The place of the elements of the array at a place. */
+export function toElements(place: Place): Place {
+  return place.isList ? { ...place, isList: false } : { ...place, steps: [...place.steps, ALL_ELEMENTS] };
+}
+
+/** What one call has asked a schema about a path. */
+interface Answers {
+  readonly steps: readonly Step[];
+  readonly labels: ReadonlySet<string> | undefined;
+  readonly parts: Map<Step, Answers>;
+}
+
+/** Checks the fields and the given values of one call. */
+export class FieldChecker {
+  readonly #parameters: Bindings['parameters'];
+  #parsed: Map<JsonText, unknown> | undefined;
+  #work = 0;
+
+  constructor(parameters: Bindings['parameters']) {
+    this.#parameters = parameters;
+  }
+
+  /** The rest of a sentence about the schema; undefined if the schema can have the field, or its value. */
+  findProblem({ steps, given }: NamedField, schema: KeyspaceSchema): string | undefined {
+    if (given === undefined) return schema.findNameProblem(steps);
+    const { values } = schema;
+    if (values === undefined) return undefined;
+    const { source, isList, use, written } = given;
+    if (source === 'name') return schema.findNameProblem(steps, written);
+    if (source === 'timestamp')
+      return values.isDate(steps)
+        ? `makes ${formatField(steps)} a date, and this has a time of day: write (…)::date`
+        : undefined;
+    const value = 'text' in source ? source.text : this.#read(this.#parameters[source.parameter - 1].value);
+    if (typeof value === 'string' ? use !== 'compared' : value === undefined) return undefined;
+    const ask = (path: readonly Step[]): Answers => ({
+      steps: path,
+      labels: use === 'compared' ? values.listLabels(path) : undefined,
+      parts: new Map(),
+    });
+    const check = (part: unknown, { steps: path, labels, parts }: Answers): string | undefined => {
+      if (typeof part === 'string')
+        return labels?.has(part) === false ? describeLabel(path, part, labels, written) : undefined;
+      if (typeof part !== 'object' || part === null) return undefined;
+      const names = Array.isArray(part) ? undefined : Object.keys(part);
+      const children: readonly unknown[] = Array.isArray(part) ? part : Object.values(part);
+      this.#work += children.length;
+      for (const [i, child] of children.entries()) {
+        if (this.#work > WORK_MAX) return undefined;
+        const step = names?.[i] ?? ALL_ELEMENTS;
+        let answers = parts.get(step);
+        if (answers === undefined) {
+          this.#work += QUESTION_WORK + path.length;
+          parts.set(step, (answers = ask([...path, step])));
+          const problem = names && schema.findNameProblem(answers.steps, written);
+          if (problem !== undefined) return problem;
+        }
+        const problem = check(child, answers);
+        if (problem !== undefined) return problem;
+      }
+      return undefined;
+    };
+    if (this.#work > WORK_MAX) return undefined;
+    const answers = ask(steps);
+    return check(
+      value,
+      isList ? { steps, labels: undefined, parts: new Map([[ALL_ELEMENTS, answers]]) } : answers,
+    );
+  }
+
+  /** A string, an array or an object; undefined for any other value. */
+  #read(value: Value): unknown {
+    if (!(value instanceof JsonText)) return typeof value === 'string' ? value : undefined;
+    const parsed = (this.#parsed ??= new Map<JsonText, unknown>());
+    if (!parsed.has(value)) parsed.set(value, JSON.parse(value.text));
+    return parsed.get(value);
+  }
+}
+
+function describeLabel(
+  steps: readonly Step[],
+  label: string,
+  labels: ReadonlySet<string>,
+  written: readonly Step[],
+): string {
+  const nearest = label.length > LABEL_CHARS_MAX ? undefined : nearestName(label, labels, label.length / 2);
+  const listed = labels.values().take(LISTED_LABELS_MAX).map(quoteLabel).toArray().join(', ');
+  const hint =
+    nearest === undefined
+      ? `it has ${listed}${labels.size > LISTED_LABELS_MAX ? ' and others' : ''}.`
+      : `did you mean ${quoteLabel(nearest)}?`;
+  return `has no value ${quoteLabel(label)} for ${formatField(steps)}: ${hint} For a value of an earlier schema, write ${formatExplicit(written)}`;
+}
+
+export function quoteLabel(label: string): string {
+  return `'${label.slice(0, LABEL_CHARS_MAX).toWellFormed().replaceAll("'", "''")}'`;
+}
+
+export function formatField(steps: readonly Step[]): string {
+  return formatPath(steps).slice(0, 200).toWellFormed();
+}
+
+/** The field in the form that the schema does not restrict. An array is named without its elements. */
+export function formatExplicit(steps: readonly Step[]): string {
+  return formatField(['_value', ...(steps.at(-1) === ALL_ELEMENTS ? steps.slice(0, -1) : steps)]);
+}

@@ -126,7 +126,7 @@ it.each<[string, string, CsvOptions, string]>([
   expect(await read(file, options)).toBe(expected);
 });
 
-it.each(['NA', 'n/a', '#N/A', 'NaN', 'null', 'NULL', 'None', String.raw`\N`, '-', '?', '.'])(
+it.each(['NA', 'n/a', '#N/A', '#DIV/0!', 'NaN', 'null', 'NULL', 'None', String.raw`\N`, '-', '?', '.'])(
   'stops at %s among numbers, but not among words',
   async (word) => {
     await expect(read(`a\n1\n${word}\n`)).rejects.toThrow('--null');

@@ -11,8 +11,7 @@ import {
   DATA_ACCESS_LEVELS,
   toOtlpLogs,
 } from '@holdfast/audit';
-import { splitLines } from '@holdfast/import';
-import { decodeFileChunks, EncodingError } from '@holdfast/io';
+import { decodeFileChunks, EncodingError, splitLines } from '@holdfast/io';
 import { StrictParser } from '@holdfast/json';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ClusterError } from '../cluster-error.ts';

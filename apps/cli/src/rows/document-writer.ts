@@ -1,7 +1,8 @@
 import { appendFileSync, createReadStream, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { CsvWriter, type Format, listMembers, splitLines } from '@holdfast/import';
+import { CsvWriter, type Format, listMembers } from '@holdfast/import';
+import { splitLines } from '@holdfast/io';
 import { UsageError } from '../usage-error.ts';
 
 /** In JSON text, only an escape can stand for half of a surrogate pair. */

@@ -86,6 +86,7 @@ export { Prng, type Random, randomChance, randomFraction, randomInteger, randomP
 export { SHA256_BYTES, sha256Over } from './sha256.ts';
 export { briefBytes, concatBriefly, Slab } from './slab.ts';
 export { Slots } from './slots.ts';
+export { splitLines } from './split-lines.ts';
 export {
   createUtf8StreamDecoder,
   decodeJsonObject,

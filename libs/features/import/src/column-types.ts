@@ -35,7 +35,7 @@ const GROUPED_NUMBER = {
   ',': /^-?[1-9]\d{0,2}(?:[. \u00a0\u202f]\d{3})+(?:,\d+)?$/,
 };
 /** What R, pandas, spreadsheets, databases and people write for a missing value. */
-export const MISSING_WORD = /^(?:|#?n\/?a|n\.a\.|nan|null|none|nil|\\N|[-–—.?]|--)$/i;
+export const MISSING_WORD = /^(?:|#?n\/?a|n\.a\.|#[a-z/0]+[!?]|nan|null|none|nil|\\N|[-–—.?]|--)$/i;
 export const PLAIN_BOOLEAN = /^(?:t|f|[tT]rue|[fF]alse|TRUE|FALSE)$/;
 const TIMESTAMP = /^(\d{4}-\d\d-\d\d)([ T])(\d\d:\d\d:\d\d)(\.\d+)?(Z|[+-]\d\d(?::?[0-5]\d){0,2})?$/;
 /** A bracket or a comma, an element in quotes, or one without. */

@@ -32,7 +32,6 @@ export type { CsvDialect } from './csv-dialect.ts';
 export { CsvWriter } from './csv-writer.ts';
 export { parseCsv } from './parse-csv.ts';
 export { parseTime } from './parse-time.ts';
-export { splitLines } from './split-lines.ts';
 export {
   type Counted,
   type Refusal,

@@ -1,7 +1,6 @@
-import { utf8 } from '@holdfast/io';
+import { splitLines, utf8 } from '@holdfast/io';
 import { Char, findEnd, skipSpace, visitItems } from '@holdfast/json';
 import { InputError, prepend, type Unreadable } from './input.ts';
-import { splitLines } from './split-lines.ts';
 
 /** A line of NDJSON or an element of an array, which need not be valid JSON. */
 export interface JsonRecord {

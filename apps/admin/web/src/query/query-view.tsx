@@ -27,6 +27,7 @@ import {
   readVerb,
   splitTransaction,
 } from './plan-step.ts';
+import { toCsv } from './result-csv.ts';
 import { toJson } from './result-grid.ts';
 import { type Result, ResultPanel, type StatementResult } from './result-panel.tsx';
 import { appendPage, fetchAllRows, fetchBatch, fetchList, fetchPage } from './statements.ts';
@@ -242,8 +243,7 @@ export function QueryView() {
       const rows = await fetchAllRows(shown.statement, shown, aborted);
       if (format === 'json') download('rows.json', 'application/json', toJson(rows));
       else {
-        // The parser of CSV comes with it, which other users of this view do not need.
-        const csv = (await import('./result-csv.ts')).toCsv(rows);
+        const csv = toCsv(rows);
         download('rows.csv', 'text/csv', csv.text);
         remarks.value = csv.remarks;
       }

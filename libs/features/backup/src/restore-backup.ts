@@ -30,7 +30,6 @@ import {
   selectedBlocks,
   selectedRows,
 } from './restore/backed-up-rows.ts';
-import { hasIdempotencyKeys } from './restore/idempotency-keys.ts';
 import { KeyspaceReplacement } from './restore/keyspace-replacement.ts';
 import { PrefixRestore } from './restore/prefix-restore.ts';
 import {
@@ -291,19 +290,9 @@ class RestoreRun {
     if (target.replication !== 'raft') return this.#inPlace(selection, target);
     if (mode === 'overwrite') {
       const revision = await this.#atOnce(selection, target);
-      if (revision !== undefined) {
-        await this.#recordWritten(target, revision);
-        return revision;
-      }
-      if (!isResumed && !(await hasIdempotencyKeys(world, id, signal)))
-        return this.#staged(selection, to, target, mode, system);
-      this.#options.onWarning?.(
-        `${to} is restored in place, so that it keeps its idempotency keys. Readers can see a mixture of old and restored rows meanwhile.`,
-      );
-      // An interrupted attempt can have left it, with a fence.
-      const staging = await world.client.keyspaceAdmin.describe(stagingName('restore', to), { signal });
-      if (staging !== undefined) await removeStaging(world, staging);
-      return this.#tracked(selection, target, (touched) => this.#prefix(selection, mode, target, touched));
+      if (revision === undefined) return this.#staged(selection, to, target, mode, system);
+      await this.#recordWritten(target, revision);
+      return revision;
     }
     // With a schema, a row could be refused after others have been written.
     if (!isResumed && (await currentSchema(world, id, signal)) !== undefined)

@@ -136,7 +136,7 @@ function toQuestion(backup: Backup, values: FormValues): Omit<Question, 'lines'>
     case 'overwrite':
       return {
         title: `Overwrite ${keyspace}?`,
-        text: `This replaces ${rows} by their values of ${time}, and brings deleted ones back. Later changes to these rows are lost; rows that were added later stay. ${prefix === undefined ? 'A keyspace with idempotency keys changes in place, and not atomically. Otherwise: ' : ''}${effects}`,
+        text: `This replaces ${rows} by their values of ${time}, and brings deleted ones back. Later changes to these rows are lost; rows that were added later stay. ${effects}`,
         action: 'Overwrite',
         typed: keyspace,
       };

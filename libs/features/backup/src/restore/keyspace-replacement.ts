@@ -9,7 +9,6 @@ import { InFlightWrites } from '../cluster/in-flight-writes.ts';
 import { VersionStream } from '../format/row-stream.ts';
 import type { BackupWorld, TaskOptions } from '../task.ts';
 import { type BackedUpRows, selectedRows } from './backed-up-rows.ts';
-import { hasIdempotencyKeys } from './idempotency-keys.ts';
 import type { RestoreMode } from './restore-request.ts';
 import { buildIndexes, currentIndexes, hasClaims } from './restored-indexes.ts';
 import { checkRestoredRows, currentSchema, restoreSchema } from './restored-schemas.ts';
@@ -81,8 +80,6 @@ export class KeyspaceReplacement {
       await buildIndexes(world, owner, indexes.filter(hasClaims), this.#options);
       await this.#checkDefinition(JSON.stringify(indexes), schema);
       await this.#catchUp(hold, !indexes.some(hasClaims));
-      // The next attempt restores in place.
-      if (this.#mode === 'overwrite' && (await hasIdempotencyKeys(world, id, signal))) throw this.#changed();
       await restoreSchema(world, owner.id, schema, signal);
       await world.client.keyspaceAdmin.publish(this.#staging, name, id);
     } finally {

@@ -14,7 +14,7 @@ import { UniqueChanges } from './unique-changes.ts';
 import { writeRows } from './write-rows.ts';
 
 /**
- * Returns the rows of one prefix, which can be empty, of a strong keyspace in use to their state in a backup, with ordinary transactions (ADR 0081). Every
+ * Returns the rows of one prefix of a strong keyspace in use to their state in a backup, with ordinary transactions (ADR 0081). Every
  * attempt compares the backup with the keyspace as it was when the first one began.
  */
 export class PrefixRestore {
@@ -57,7 +57,7 @@ export class PrefixRestore {
     const { formats } = await retrying(world, signal, () => world.client.cluster.status());
     if (formats < RESTORED_STEP_VERSION) {
       const detail =
-        'this restore needs the new formats: run holdfast cluster finalize first, or restore into another keyspace';
+        'this restore of a prefix needs the new formats: run holdfast cluster finalize first, or restore into another keyspace';
       throw new HoldfastError('HF_UNSUPPORTED', { detail });
     }
     if (!isResumed) await this.#checkSchema();

@@ -186,20 +186,15 @@ it('does not take the deletion of a client for its own, however often it is resu
     expect(await read()).toEqual({ ...saved, [last]: undefined });
   }));
 
-it.each(['before', 'during'])(
-  'overwriting a whole keyspace keeps an idempotency key from %s the restore',
-  (when) =>
-    withShop(4, async ({ shop, fill, restore, read, saved }) => {
-      await fill(1);
-      const count = () => shop.increment('b/count', 1, { idempotencyKey: 'once' });
-      const whole = { part: { keyspace: 'shop' }, overwrite: true };
-      if (when === 'before') await count();
-      else {
-        const onCheckpoint = async ({ isWritten }) => void (isWritten && (await count()));
-        await expect(restore({ ...whole, onCheckpoint })).rejects.toThrow(/HF_CONFLICT.*try again/);
-      }
-      await restore(whole);
-      expect(await count()).toMatchObject({ value: 1, replayed: true });
-      expect(await read()).toMatchObject(saved);
-    }),
-);
+it('overwrites a whole keyspace atomically, also if it has idempotency keys', () =>
+  withShop(MANY, async ({ shop, fill, restore, read, saved }) => {
+    await fill(1);
+    await shop.increment('b/count', 1, { idempotencyKey: 'once' });
+    const before = await read();
+    const whole = { part: { keyspace: 'shop' }, overwrite: true };
+    const onCheckpoint = async ({ isWritten }) => isWritten && Promise.reject(new Error('killed'));
+    await expect(restore({ ...whole, onCheckpoint })).rejects.toThrow('killed');
+    expect(await read()).toEqual(before);
+    await restore(whole);
+    expect(await read()).toMatchObject(saved);
+  }));

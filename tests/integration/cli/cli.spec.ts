@@ -587,6 +587,23 @@ describe('an import', () => {
   });
 });
 
+it('keeps the progress of a restore that a unique value has stopped', async () => {
+  const run = (...args: readonly string[]): Promise<Ended> =>
+    command(args, { ...cluster.nodesEnvironment, ...overHttp() });
+  const put = (key: string, seat: number): Promise<Ended> =>
+    run('put', key, `{"seat":${seat}}`, '-k', 'seats', '--content-type', 'application/json');
+  await run('keyspace', 'create', 'seats');
+  await run('query', 'CREATE UNIQUE INDEX by_seat ON seats (seat)');
+  await put('a', 1);
+  await run('backup', 'create', '--to', file('seats'));
+  await put('a', 2);
+  await put('b', 1);
+  const restore = ['backup', 'restore', file('seats'), '--keyspace', 'seats', '--overwrite'];
+  expect((await run(...restore)).err).toContain('HF_NOT_UNIQUE');
+  await put('b', 3);
+  expect(await run(...restore, '--resume')).toMatchObject({ code: 0, out: '1 rows restored\n' });
+});
+
 describe('access', () => {
   const root = (...args: readonly string[]): Promise<Ended> => command(args, overHttp());
 

@@ -307,9 +307,7 @@ function runTask(
       await saved.remove(signal).catch(onFailure);
     } catch (error) {
       const code = error instanceof HoldfastError && !error.retryable ? error.code : undefined;
-      // A failed index has removed the staging keyspace. After a conflict, the checkpoint can be that of a later task.
-      if (flags.keyspace !== undefined && (code === 'HF_NOT_UNIQUE' || code === 'HF_INDEX_INVALID'))
-        await saved.remove(signal).catch(onFailure);
+      // After a conflict, the checkpoint can be that of a later task.
       if (saved.isStored && code !== 'HF_CONFLICT' && code !== 'HF_BAD_REQUEST')
         output.note(`the ${what} can go on with --resume`);
       throw error;

@@ -482,6 +482,8 @@ class RestoreRun {
       throw new HoldfastError('HF_CONFLICT', { detail, retryable: false });
     }
     const table = restored && (isProtected ? { ...restored, isProtected } : restored);
+    // Once there is a staging keyspace, the restore can be resumed, if only by starting again.
+    if (this.#from === undefined) await this.#checkpoint(source.id, EMPTY_BYTES);
     const temporary = stagingName('restore', name);
     const left = await keyspaces.describe(temporary, { signal });
     // Rows that were copied from the target may have changed since, so that phase begins with a new staging keyspace.
@@ -599,7 +601,7 @@ class RestoreRun {
   }
 
   #discardProgress(): void {
-    if (this.rows > 0)
+    if (this.#from !== undefined)
       this.#options.onWarning?.('The rows of the interrupted attempt cannot be reused, so it starts again.');
     [this.rows, this.bytes] = [0, 0];
   }

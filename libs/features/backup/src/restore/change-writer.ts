@@ -1,11 +1,12 @@
 import type { AbortSignalLike, RequestedStep } from '@holdfast/client';
 import { type KeyspaceId, utf8 } from '@holdfast/io';
-import { Condition, hasCode, type HoldfastError, OpKind } from '@holdfast/wire';
+import { Condition, hasCode, HoldfastError, OpKind } from '@holdfast/wire';
 import { uniqueName } from '../cluster/restored-rows.ts';
 import { execute } from '../cluster/retry.ts';
 import { readStoredValue } from '../format/stored-value.ts';
 import type { BackupWorld } from '../task.ts';
 import type { RowChange } from './row-changes.ts';
+import { quote } from './unique-changes.ts';
 
 /** A transaction ends with the row that reaches one of these. Its keys count eight times, because they have a lower limit. */
 const BATCH = { rows: 250, bytes: 1024 * 1024 } as const;
@@ -51,6 +52,7 @@ export class ChangeWriter {
       return only === undefined || (await this.#commit(only));
     } catch (error) {
       if (hasCode(error, 'HF_BATCH_TOO_LARGE')) return false;
+      if (hasCode(error, 'HF_NOT_UNIQUE')) throw nameRows(error, error.conflict?.rejectedKey);
       throw error;
     }
   }
@@ -73,7 +75,7 @@ export class ChangeWriter {
         )
       )
         throw error;
-      if (batch.length === 1) this.refusal ??= error;
+      if (batch.length === 1) this.refusal ??= nameRows(error, batch[0].key);
     }
     if (batch.length === 1) return;
     await this.#writeInParts(batch.slice(0, batch.length >> 1), records);
@@ -96,6 +98,14 @@ export class ChangeWriter {
     if (succeeded) this.revision = Math.max(this.revision, revision);
     return succeeded;
   }
+}
+
+/** Adds the key of the refused row to an error, after that of the row which has its unique value. */
+function nameRows(cause: HoldfastError, key: Uint8Array | undefined): HoldfastError {
+  const keys = [cause.conflict?.key, key].filter((one) => one !== undefined).map(quote);
+  if (keys.length === 0) return cause;
+  const detail = `${cause.detail ?? cause.info.title}: ${keys.join(' and ')}`;
+  return new HoldfastError(cause.code, { detail, cause });
 }
 
 function toStep({ key, after }: RowChange): RequestedStep {

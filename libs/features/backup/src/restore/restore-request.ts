@@ -95,13 +95,15 @@ export function checkContinuation(
   const earlier = { ...asked, backup: asked.backup ?? backup };
   const show = (value: unknown): string =>
     value === undefined || value === false ? 'none' : JSON.stringify(value);
-  for (const [option, name] of Object.entries({ ...WHAT, ...WHEN }) as [keyof typeof asked, string][]) {
-    if (show(given[option]) === show(earlier[option]) || (option in WHEN && given[option] === undefined))
-      continue;
-    const { atMs } = earlier;
-    const value =
-      option === 'atMs' && atMs !== undefined ? new Date(atMs).toISOString() : show(earlier[option]);
-    const detail = `the interrupted restore had other options (${name}: ${value}): repeat them, or begin a new restore`;
+  const differences = (Object.entries({ ...WHAT, ...WHEN }) as [keyof typeof asked, string][])
+    .filter(([option]) => option in WHAT || given[option] !== undefined)
+    .filter(([option]) => show(given[option]) !== show(earlier[option]))
+    .map(([option, name]) => {
+      const { atMs } = earlier;
+      return `${name}: ${option === 'atMs' && atMs !== undefined ? new Date(atMs).toISOString() : show(earlier[option])}`;
+    });
+  if (differences.length > 0) {
+    const detail = `the interrupted restore had other options (${differences.join(', ')}): repeat them, or begin a new restore`;
     throw new HoldfastError('HF_BAD_REQUEST', { detail });
   }
 }

@@ -142,6 +142,6 @@ export class UniqueChanges {
   }
 }
 
-function quote(key: Uint8Array): string {
+export function quote(key: Uint8Array): string {
   return JSON.stringify(formatKey(key));
 }

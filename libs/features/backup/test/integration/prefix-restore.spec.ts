@@ -163,7 +163,11 @@ it('restores the other rows if a client takes a unique value meanwhile, and that
     let checkpoint;
     const options = { rollback: true, onCheckpoint: async (last) => void (checkpoint = last) };
     const stop = afterWrites(client, () => (stop(), shop.set('b/1', { seat: 290 })));
-    await expect(restore(options)).rejects.toMatchObject({ code: 'HF_NOT_UNIQUE', outcome: 'unknown' });
+    await expect(restore(options)).rejects.toMatchObject({
+      code: 'HF_NOT_UNIQUE',
+      outcome: 'unknown',
+      message: expect.stringMatching(/"b\/1" and "a\/290"/),
+    });
     expect(Object.keys(await read())).toHaveLength(MANY);
     await shop.delete('b/1');
     await restore({ ...options, checkpoint });
@@ -197,4 +201,23 @@ it('overwrites a whole keyspace atomically, also if it has idempotency keys', ()
     expect(await read()).toEqual(before);
     await restore(whole);
     expect(await read()).toMatchObject(saved);
+  }));
+
+it('resumes a rollback of a whole keyspace that was killed before its first row', () =>
+  withShop(4, async ({ client, fill, restore, read, saved }) => {
+    await fill(1);
+    let checkpoint;
+    const whole = { part: { keyspace: 'shop' }, onCheckpoint: async (last) => void (checkpoint = last) };
+    const stop = new AbortController();
+    const kill = async (last) => void ((checkpoint = last), stop.abort());
+    await expect(
+      restore({ ...whole, rollback: true, onCheckpoint: kill, signal: stop.signal }),
+    ).rejects.toBeDefined();
+    expect(checkpoint).toMatchObject({ rows: 0 });
+    await expect(restore({ ...whole, overwrite: true, checkpoint })).rejects.toThrow(
+      '(overwrite: none, rollback: true)',
+    );
+    await restore({ ...whole, rollback: true, checkpoint });
+    expect(await read()).toEqual(saved);
+    expect(await client.keyspaces.describe('holdfast-restore-shop')).toBeUndefined();
   }));

@@ -91,7 +91,7 @@ def to_classes(selectors: dict[str, str], *options: str, of_request: bool) -> st
     schemas = {name: select(selector, of_request=of_request) for name, selector in selectors.items()}
     command = [
         *(sys.executable, "-m", "datamodel_code_generator", "--input-file-type=openapi"),
-        *("--target-python-version=3.11", "--enum-field-as-literal=all", "--use-field-description"),
+        *("--target-python-version=3.15", "--enum-field-as-literal=all", "--use-field-description"),
         *("--disable-future-imports", "--disable-timestamp", "--formatters=builtin", *options),
     ]
     document = json.dumps({"openapi": DOCUMENT["openapi"], "components": {"schemas": schemas}})

@@ -30,6 +30,10 @@ def read_hints(owner: Any) -> dict[str, Any]:
 def describe(hint: Any) -> list[str]:
     """The alternatives of a type."""
     origin, arguments = get_origin(hint), get_args(hint)
+    if isinstance(alias := origin or hint, typing.TypeAliasType):
+        if isinstance(alias.__value__, typing.TypeVar):
+            return describe(arguments[0])
+        return describe(alias.__value__[arguments] if arguments else alias.__value__)
     if origin in (typing.Union, types.UnionType):
         return [one for argument in arguments for one in describe(argument)]
     if origin is Literal:

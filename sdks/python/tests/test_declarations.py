@@ -63,7 +63,7 @@ class NextOrder(BaseModel):
 
 class Tree(BaseModel):
     order: NextOrder
-    children: list["Tree"]
+    children: list[Tree]
 
 
 @pytest.fixture

@@ -55,7 +55,7 @@ class Ticket(BaseModel):
     counts: dict[Status, int] = {Status.OPEN: 1}
     codes: dict[Annotated[str, Field(pattern="^x")], int] = {"x1": 1}
     pet: Annotated[Cat | Dog, Field(discriminator="kind")] = Cat(lives=9, kind="cat")
-    children: list["Ticket"] = []
+    children: list[Ticket] = []
     addresses: tuple[IPv4Address, IPv6Address] = (IPv4Address("10.0.0.1"), IPv6Address("::ffff:1.2.3.4"))
     link: HttpUrl = HttpUrl("https://example.com/a")
     file: Path = Path("a/b")

@@ -10,6 +10,7 @@ from typing import (
     Any,
     Literal,
     NamedTuple,
+    TypeAliasType,
     TypeVar,
     Union,
     cast,
@@ -21,8 +22,6 @@ from typing import (
 from uuid import UUID
 
 from ._errors import HoldfastError, bad_request
-
-T = TypeVar("T")
 
 
 class _Rule(NamedTuple):
@@ -53,7 +52,7 @@ _SCALARS = {
 }
 
 
-def checks_arguments(target: T) -> T:
+def checks_arguments[T](target: T) -> T:
     """Makes a function, or each public method of a class, raise `HF_BAD_REQUEST` for an invalid argument."""
     if isinstance(target, type):
         for name, member in list(vars(target).items()):
@@ -117,6 +116,8 @@ def _read_signature(function: Callable[..., Any]) -> _Signature:
 
 def _to_rule(hint: Any) -> _Rule:
     origin, arguments = get_origin(hint) or hint, get_args(hint)
+    if isinstance(origin, TypeAliasType):
+        return _to_rule(origin.__value__[arguments] if arguments else origin.__value__)
     if isinstance(hint, TypeVar):
         return _to_rule(hint.__bound__ or Any)
     # `check_model` checks a `type[T]`, which can also be an alias or a union.

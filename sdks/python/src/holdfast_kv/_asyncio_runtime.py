@@ -4,7 +4,7 @@ import asyncio
 import inspect
 from collections.abc import AsyncIterable, AsyncIterator, Awaitable, Callable, Iterable
 from contextlib import AbstractContextManager, suppress
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, TypeVar
 
 import anyio
 
@@ -12,8 +12,8 @@ from ._callbacks import check_signature, reject_pending
 
 T = TypeVar("T")
 
-Returns: TypeAlias = Awaitable[T]
-BulkInput: TypeAlias = Iterable[T] | AsyncIterable[T]
+type Returns[T] = Awaitable[T]
+type BulkInput[T] = Iterable[T] | AsyncIterable[T]
 Mutex = asyncio.Lock
 CANCELLATIONS: tuple[type[BaseException], ...] = (asyncio.CancelledError,)
 
@@ -47,7 +47,7 @@ class _Items(AsyncIterator[T]):
         raise StopAsyncIteration
 
 
-def iterate(source: BulkInput[T]) -> AsyncIterator[T]:
+def iterate[T](source: BulkInput[T]) -> AsyncIterator[T]:
     return aiter(source) if isinstance(source, AsyncIterable) else _Items(source)
 
 
@@ -59,7 +59,7 @@ def has_ended(loop: object) -> bool:
     return isinstance(loop, asyncio.AbstractEventLoop) and loop.is_closed()
 
 
-def _start(function: Callable[[], Awaitable[T]], tasks: set[asyncio.Future[Any]]) -> asyncio.Future[T]:
+def _start[T](function: Callable[[], Awaitable[T]], tasks: set[asyncio.Future[Any]]) -> asyncio.Future[T]:
     task = asyncio.ensure_future(function())
     tasks.add(task)
     task.add_done_callback(tasks.discard)
@@ -76,12 +76,12 @@ def outside_cancel_scopes() -> AbstractContextManager[object]:
     return anyio.CancelScope(shield=True)
 
 
-async def shielded(function: Callable[[], Awaitable[T]]) -> T:
+async def shielded[T](function: Callable[[], Awaitable[T]]) -> T:
     """Runs a function to its end, and only then passes on a cancellation. It needs a deadline of its own."""
     return await _outlast(_start(function, _tasks))
 
 
-async def _outlast(task: asyncio.Future[T]) -> T:
+async def _outlast[T](task: asyncio.Future[T]) -> T:
     cancellation = None
     with outside_cancel_scopes():
         while not task.done():
@@ -95,7 +95,7 @@ async def _outlast(task: asyncio.Future[T]) -> T:
     raise cancellation
 
 
-def _result(task: asyncio.Future[T]) -> T | None:
+def _result[T](task: asyncio.Future[T]) -> T | None:
     return None if task.cancelled() or task.exception() else task.result()
 
 
@@ -141,7 +141,7 @@ def check_callback(name: str, function: Callable[..., object], count: int) -> No
         raise TypeError(f"AsyncClient needs an async function as {name}, or a lambda that calls one")
 
 
-async def checked(call: Awaitable[T]) -> T:
+async def checked[T](call: Awaitable[T]) -> T:
     """Awaits a callback. Rejects one that is not asynchronous, or that returns work which has not run."""
     if not inspect.isawaitable(call):
         raise TypeError("AsyncClient needs an async function")

@@ -2,12 +2,10 @@
 
 from collections.abc import Awaitable, Callable
 from functools import wraps
-from typing import Any, TypeVar, cast
-
-Method = TypeVar("Method", bound=Callable[..., Awaitable[Any]])
+from typing import Any, cast
 
 
-def must_be_awaited(method: Method) -> Method:
+def must_be_awaited[Method: Callable[..., Awaitable[Any]]](method: Method) -> Method:
     """Counts a call in `_unawaited_calls` of its object until its coroutine begins to run."""
 
     @wraps(method)

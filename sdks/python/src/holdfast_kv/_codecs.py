@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from decimal import Decimal, InvalidOperation
 from functools import partial
-from typing import Any, Generic, Self, TypeVar
+from typing import Any, Self, TypeVar
 
 from ._errors import bad_request, stored_value_error
 from ._known_members import describe_write
@@ -24,7 +24,7 @@ _JSON_TYPE = re.compile(r"[^;]*[/+]json *(;|$)", re.IGNORECASE)
 
 
 @dataclass(frozen=True)
-class Codec(Generic[T]):
+class Codec[T]:
     """How the values of a keyspace are stored. Queries and indexes need a JSON content type."""
 
     content_type: str
@@ -45,7 +45,7 @@ class ModelCodec(Codec[T]):
         return value
 
 
-def for_keyspace(codec: Codec[T], keyspace: str) -> Codec[T]:
+def for_keyspace[T](codec: Codec[T], keyspace: str) -> Codec[T]:
     return replace(codec, keyspace=keyspace) if isinstance(codec, ModelCodec) else codec
 
 
@@ -171,11 +171,11 @@ def check_finite(value: Any, subject: str) -> None:
             check_finite(part, subject)
 
 
-def encode_value(codec: Codec[T], value: T) -> bytes:
+def encode_value[T](codec: Codec[T], value: T) -> bytes:
     return _encode_known(codec, value, codec.keyspace if isinstance(codec, ModelCodec) else "")[0]
 
 
-def encode_put(codec: Codec[T], value: T, keyspace: str, options: dict[str, Any]) -> tuple[bytes, bool]:
+def encode_put[T](codec: Codec[T], value: T, keyspace: str, options: dict[str, Any]) -> tuple[bytes, bool]:
     """The body of a put, and whether it is a JSON Patch that keeps the members unknown to the model."""
     data, description = _encode_known(codec, value, keyspace)
     if (
@@ -188,7 +188,7 @@ def encode_put(codec: Codec[T], value: T, keyspace: str, options: dict[str, Any]
     return b'[{"op":"assign","path":"","value":%b,%b]' % (data, rest[1:]), True
 
 
-def _encode_known(codec: Codec[T], value: T, keyspace: str) -> tuple[bytes, dict[str, Any]]:
+def _encode_known[T](codec: Codec[T], value: T, keyspace: str) -> tuple[bytes, dict[str, Any]]:
     """The value with the unknown members that it carries, and the further members of its assignment."""
     try:
         data = codec.encode(value)

@@ -1,9 +1,9 @@
 """The errors of the client. The codes are those of docs/errors.md."""
 
 from dataclasses import dataclass
-from typing import Any, Literal, TypeAlias
+from typing import Any, Literal
 
-Outcome: TypeAlias = Literal["applied", "not_applied", "unknown"]
+Outcome = Literal["applied", "not_applied", "unknown"]
 
 
 @dataclass(frozen=True)

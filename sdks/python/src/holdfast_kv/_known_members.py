@@ -61,7 +61,7 @@ def _describe(model: Any, converted: tuple[str, ...]) -> dict[str, Any]:
         try:
             if all(map(_is_whole, list_forms(kinds))):
                 return True
-        except (TypeError, NameError):
+        except TypeError, NameError:
             # A value of this type cannot be written.
             return _NOTHING
         if (kinds, has_code) not in places:

@@ -4,12 +4,11 @@ import os
 import re
 from collections.abc import Iterator, Mapping
 from pathlib import Path
-from typing import TypeAlias
 
 from ._errors import bad_request
 from ._file_text import read_text
 
-MigrationSource: TypeAlias = str | os.PathLike[str] | Mapping[str, str]
+MigrationSource = str | os.PathLike[str] | Mapping[str, str]
 """The path of a directory, or the texts of its files by their names."""
 DEFAULT_KEYSPACE = "migrations"
 _RECORDS_FILE = "records-keyspace.txt"

@@ -104,13 +104,19 @@ def _restore(written: Any, original: Any) -> Any:
         return _restore_fields(written, original) if isinstance(written, dict) else written
     if dataclasses.is_dataclass(original) and not isinstance(original, type) and isinstance(written, dict):
         return dict(
-            zip(written, map(_restore, written.values(), _pair_members(written, original)), strict=True)
+            zip(
+                written,
+                map(_restore, written.values(), _pair_members(written, original), strict=False),
+                strict=True,
+            )
         )
     if isinstance(written, dict) and isinstance(original, Mapping) and len(written) == len(original):
-        return dict(zip(written, map(_restore, written.values(), original.values()), strict=True))
+        return dict(
+            zip(written, map(_restore, written.values(), original.values(), strict=False), strict=True)
+        )
     if isinstance(written, list) and isinstance(original, Collection) and len(written) == len(original):
         kind = SetElements if isinstance(original, set | frozenset) else list
-        return kind(map(_restore, written, original))
+        return kind(map(_restore, written, original, strict=False))
     if isinstance(original, Decimal | datetime) and isinstance(written, str):
         with suppress(ValueError, ArithmeticError):
             if isinstance(original, Decimal):

@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 from datetime import datetime
-from typing import Any, Generic, Literal, NotRequired, Protocol, TypeAlias, TypedDict, TypeVar, Unpack
+from typing import Any, Literal, NotRequired, Protocol, TypedDict, Unpack
 from uuid import UUID
 
 from ._arguments import checks_arguments
@@ -10,11 +10,9 @@ from ._errors import bad_request
 from ._generated import options as generated
 from ._generated.options import MessageOptions
 
-T = TypeVar("T")
-
-Key: TypeAlias = str | bytes | UUID
+Key = str | bytes | UUID
 """Text is stored as UTF-8, and a UUID as its text."""
-MessageState: TypeAlias = Literal["ready", "delayed", "blocked", "in_flight", "dead"]
+MessageState = Literal["ready", "delayed", "blocked", "in_flight", "dead"]
 
 
 class Fence(Protocol):
@@ -193,7 +191,7 @@ class Check(Where, total=False):
     """The stored bytes must equal the encoding of this value."""
 
 
-class NewMessage(Generic[T]):
+class NewMessage[T]:
     """A body with options of its own, for `enqueue_many`."""
 
     @checks_arguments

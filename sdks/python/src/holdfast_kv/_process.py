@@ -3,11 +3,8 @@
 import os
 import sys
 from collections.abc import Callable
-from typing import Generic, TypeAlias, TypeVar
 
-T = TypeVar("T")
-
-Process: TypeAlias = tuple[int, int]
+type Process = tuple[int, int]
 
 _forks = 0
 
@@ -26,7 +23,7 @@ def current_process() -> Process:
     return os.getpid(), _forks
 
 
-class PerProcess(Generic[T]):
+class PerProcess[T]:
     """A value that each process creates for itself.
 
     A child keeps the values of its ancestors untouched, because closing them could affect those processes.

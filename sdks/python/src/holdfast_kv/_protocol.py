@@ -4,7 +4,7 @@ import re
 from base64 import b64decode, b64encode, urlsafe_b64decode, urlsafe_b64encode
 from dataclasses import dataclass, field
 from datetime import datetime
-from typing import Any, Literal, TypeAlias, TypeVar
+from typing import Any, Literal
 from urllib.parse import quote
 from uuid import UUID
 
@@ -17,16 +17,14 @@ from ._shapes import PROBLEM, has_shape
 from ._sql_types import encode_parameters
 from ._updates import Patch
 
-T = TypeVar("T")
-
 EXACT_VALUES = {"holdfast-value-encoding": "base64"}
 PAGE_ROWS_MAX = 1000
 # The attempts of a call with at most this deadline arrive within the five minutes of a brief record.
 _BRIEF_CALL_MS_MAX = 120_000
 
-Pool: TypeAlias = Literal["calls", "control", "renewals", "releases", "settlements", "polls", "watches"]
+Pool = Literal["calls", "control", "renewals", "releases", "settlements", "polls", "watches"]
 # `starts` has the first requests of transactions with a function, and `begun` has their later ones.
-Lane: TypeAlias = Literal["reads", "writes", "requests", "large", "bulk", "starts", "begun", "changes"]
+Lane = Literal["reads", "writes", "requests", "large", "bulk", "starts", "begun", "changes"]
 
 
 @dataclass
@@ -282,7 +280,9 @@ def step(op: str | None, keyspace: str, key: Key, **members: Any) -> dict[str, A
     return present(op=op, keyspace=keyspace, key_base64url=encode_key(key), **members)
 
 
-def put_step(keyspace: str, key: Key, codec: Codec[T], value: T, options: dict[str, Any]) -> dict[str, Any]:
+def put_step[T](
+    keyspace: str, key: Key, codec: Codec[T], value: T, options: dict[str, Any]
+) -> dict[str, Any]:
     data, is_patch = encode_put(codec, value, keyspace, options)
     content = {
         "base64": b64encode(data).decode(),
@@ -309,7 +309,7 @@ def parse_key(row: dict[str, Any]) -> bytes:
         raise protocol_error("a row of the response has no valid key", "not_applied") from error
 
 
-def parse_item(
+def parse_item[T](
     key: bytes,
     row: dict[str, Any],
     codec: Codec[T],
@@ -341,7 +341,7 @@ def parse_item(
 def parse_object(content: bytes | str, keeps_digits: bool = False) -> dict[str, Any] | None:
     try:
         members = parse_response(content, keeps_digits)
-    except (ValueError, RecursionError):
+    except ValueError, RecursionError:
         return None
     return members if isinstance(members, dict) else None
 

@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field, fields
 from datetime import date, datetime
 from functools import cached_property
-from typing import Any, Generic, Literal, TypeVar
+from typing import Any, Literal
 
 from ._codecs import Codec, ModelCodec, to_model
 from ._errors import (
@@ -19,11 +19,9 @@ from ._errors import (
 from ._generated import results as generated
 from ._options import Grant
 
-T = TypeVar("T")
-
 
 @dataclass(frozen=True, repr=False)
-class Item(Generic[T]):
+class Item[T]:
     """A key with its value. `expires_at` is None if the value does not expire."""
 
     key_bytes: bytes
@@ -67,7 +65,7 @@ class Item(Generic[T]):
 
 
 @dataclass(frozen=True)
-class Page(Generic[T]):
+class Page[T]:
     """A part of a listing. The listing is complete only when `cursor` is None, even if `rows` is empty."""
 
     rows: list[Item[T]]
@@ -88,7 +86,7 @@ class Written:
 
 
 @dataclass(frozen=True)
-class ConcurrentValues(Generic[T]):
+class ConcurrentValues[T]:
     """The values of a key that were written concurrently, and the `context` that replaces them all."""
 
     values: list[Item[T]]
@@ -108,7 +106,7 @@ def list_columns(result: dict[str, Any]) -> list[Column]:
 
 
 @dataclass(frozen=True)
-class QueryPage(Generic[T]):
+class QueryPage[T]:
     """A part of the rows of a query. `cursor` is None on the last page, which can be empty."""
 
     rows: list[T]
@@ -137,7 +135,7 @@ class Counted:
 
 
 @dataclass(frozen=True)
-class Patched(Generic[T]):
+class Patched[T]:
     """The result of a patch. `revision` is that of the new document, also with `returning="old"`."""
 
     revision: int
@@ -168,7 +166,7 @@ class Committed:
 
 
 @dataclass(frozen=True)
-class Event(Generic[T]):
+class Event[T]:
     """A change that a watch has seen. Only a `put` has a value. Its expiry is not part of the event."""
 
     type: Literal["put", "delete", "expire", "progress"]
@@ -320,7 +318,7 @@ class SchemaInfo(generated.SchemaMembers):
 
 
 @dataclass(frozen=True)
-class StoredMessage(Generic[T]):
+class StoredMessage[T]:
     """A message that is listed, and not received. Times are milliseconds since 1970."""
 
     id: str
@@ -368,7 +366,7 @@ class RateLimitResult(generated.RateLimitMembers):
 
 
 @dataclass(frozen=True)
-class FeedValue(Generic[T]):
+class FeedValue[T]:
     """A version of a key in a `FeedEvent`. JSON is in `value`, and other content in `text` or `base64`."""
 
     revision: int
@@ -379,7 +377,7 @@ class FeedValue(Generic[T]):
 
 
 @dataclass(frozen=True)
-class FeedEvent(Generic[T]):
+class FeedEvent[T]:
     """A model for the queue of a change feed, as in `db.queue("changes", FeedEvent[Ticket])`."""
 
     type: Literal["existing", "put", "delete", "expire"]
@@ -397,7 +395,7 @@ class FeedEvent(Generic[T]):
 
 
 @dataclass(frozen=True)
-class Leader(Generic[T]):
+class Leader[T]:
     """The leader of an election, with its fencing token and the value of its campaign."""
 
     token: int
@@ -538,7 +536,7 @@ class MigrationEvent:
     migration: generated.Migration | None
 
 
-def from_json(kind: type[T], members: dict[str, Any]) -> T:
+def from_json[T](kind: type[T], members: dict[str, Any]) -> T:
     """Builds a dataclass from the members of the same names. Newer gateways can send further ones."""
     values = {}
     for each in fields(kind):  # type: ignore[arg-type]

@@ -4,10 +4,10 @@ The shapes of whole responses are in `_generated/responses.py`. Those here are f
 whose members depend on the options of a request, and have only what the client reads.
 """
 
-from typing import Any, TypeAlias
+from typing import Any
 
 # Each member has a type, a shape, or a list with that of its elements. `?` marks an optional one.
-Shape: TypeAlias = dict[str, Any]
+type Shape = dict[str, Any]
 
 EMPTY: Shape = {}
 REVISION: Shape = {"revision": int}
@@ -43,7 +43,11 @@ def has_shape(value: Any, shape: Any) -> bool:
     if isinstance(shape, list):
         return isinstance(value, list) and all(has_shape(element, shape[0]) for element in value)
     if isinstance(shape, tuple):
-        return isinstance(value, list) and len(value) == len(shape) and all(map(has_shape, value, shape))
+        return (
+            isinstance(value, list)
+            and len(value) == len(shape)
+            and all(map(has_shape, value, shape, strict=False))
+        )
     return shape is object or type(value) is shape
 
 

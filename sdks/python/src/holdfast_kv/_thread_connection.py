@@ -61,7 +61,7 @@ class Connection:
         if channel is not None:
             channel.socket.close()
 
-    def _open(self, request: HttpRequest) -> "_Channel":
+    def _open(self, request: HttpRequest) -> _Channel:
         channel = self._channel
         if channel is None or channel.gateway != request.gateway or not channel.is_usable():
             self.close()

@@ -6,15 +6,15 @@ import threading
 import time
 from collections.abc import Callable, Iterable, Iterator
 from contextlib import AbstractContextManager, nullcontext, suppress
-from typing import Annotated, TypeAlias, TypeVar
+from typing import TypeVar
 
 from ._callbacks import check_signature, reject_pending
 from ._retries import now_ms
 
 T = TypeVar("T")
 
-Returns: TypeAlias = Annotated[T, "synchronous"]
-BulkInput: TypeAlias = Iterable[T]
+type Returns[T] = T
+type BulkInput[T] = Iterable[T]
 CANCELLATIONS: tuple[type[BaseException], ...] = ()
 # A signal that another thread has received does not end a wait of the main thread, which must handle it.
 _MAIN_WAIT_S_MAX = 0.1
@@ -75,7 +75,7 @@ class Mutex:
         self._lock.release()
 
 
-def iterate(source: BulkInput[T]) -> Iterator[T]:
+def iterate[T](source: BulkInput[T]) -> Iterator[T]:
     return iter(source)
 
 
@@ -98,7 +98,7 @@ def outside_cancel_scopes() -> AbstractContextManager[object]:
     return nullcontext()
 
 
-def shielded(function: Callable[[], T]) -> T:
+def shielded[T](function: Callable[[], T]) -> T:
     return function()
 
 
@@ -135,7 +135,7 @@ def check_callback(name: str, function: Callable[..., object], count: int) -> No
         raise TypeError(f"{name} is an async function, which needs AsyncClient")
 
 
-def checked(result: T) -> T:
+def checked[T](result: T) -> T:
     """Rejects the result of a callback whose body has not run, which would otherwise count as a success."""
     if inspect.iscoroutine(result):
         result.close()

@@ -8,14 +8,14 @@ import dataclasses
 from collections import deque
 from collections.abc import Iterator, Mapping, Set
 from contextlib import suppress
-from typing import Any, NamedTuple, TypeAlias
+from typing import Any, NamedTuple
 
 from ._model_code import omits_invalid
 from ._model_fields import list_fields, list_parts
 from ._models import is_pydantic
 
 # Names and indexes.
-Path: TypeAlias = tuple[str | int, ...]
+type Path = tuple[str | int, ...]
 
 
 class Addition(NamedTuple):

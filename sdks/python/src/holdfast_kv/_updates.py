@@ -15,7 +15,7 @@ from decimal import Decimal
 from enum import Enum
 from functools import lru_cache
 from itertools import starmap
-from typing import Any, Literal, TypeAlias, TypedDict, cast, get_args, get_origin
+from typing import Any, Literal, TypedDict, cast, get_args, get_origin
 
 from ._codecs import Codec, ModelCodec, decode_json, encode_json, encode_model, snapshot
 from ._errors import bad_request
@@ -33,7 +33,7 @@ from ._models import dump, format_time, is_pydantic, load
 from ._unknown_members import describe_carried, list_additions
 
 # The name of a step of a transaction, and its body.
-Patch: TypeAlias = tuple[Literal["merge", "patch"], bytes]
+type Patch = tuple[Literal["merge", "patch"], bytes]
 
 
 def encode_update(codec: Codec[Any], members: dict[str, Any], creates: bool | None) -> Patch:

@@ -56,13 +56,13 @@ def holdfast_migrations(pytestconfig: pytest.Config) -> Path | None:
 
 
 @pytest.fixture(scope="session")
-def _holdfast_server(holdfast_address: Store, holdfast_migrations: Path | None) -> Iterator["_Server"]:
+def _holdfast_server(holdfast_address: Store, holdfast_migrations: Path | None) -> Iterator[_Server]:
     with closing(_Server(holdfast_address, holdfast_migrations)) as server:
         yield server
 
 
 @pytest.fixture
-def holdfast_store(_holdfast_server: "_Server", monkeypatch: pytest.MonkeyPatch) -> Store:
+def holdfast_store(_holdfast_server: _Server, monkeypatch: pytest.MonkeyPatch) -> Store:
     """A store with only what the migrations create. It sets `HOLDFAST_URL` and `HOLDFAST_TOKEN`."""
     _holdfast_server.prepare()
     store = _holdfast_server.store
@@ -177,6 +177,6 @@ def _is_ready(store: Store) -> bool:
         socket.create_connection(("127.0.0.1", int(store.url.rpartition(":")[2])), _WAIT_S).close()
         with Client(store.url, token=store.token) as db:
             db.keyspace("default").get("ready")
-    except (OSError, HoldfastError):
+    except OSError, HoldfastError:
         return False
     return True

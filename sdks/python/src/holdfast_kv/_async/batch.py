@@ -1,7 +1,5 @@
 """Many independent operations in few requests."""
 
-from __future__ import annotations
-
 import secrets
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Mapping, Sequence
@@ -222,7 +220,7 @@ class AsyncBatch(Builder):
             raise bad_request("a batch is sent once")
 
 
-async def send_many(
+async def send_many[T](
     transport: AsyncTransport,
     source: BulkInput[T],
     add: Callable[[AsyncBatch, T], object],
@@ -345,7 +343,7 @@ def _settle(entry: _Operation, row: dict[str, Any]) -> HoldfastError | None:
         try:
             entry.result = entry.parse(row)
             return None
-        except (KeyError, HoldfastError):
+        except KeyError, HoldfastError:
             error = protocol_error("a result of the batch is malformed")
     if entry.expected is not None and error.code == entry.expected[0]:
         entry.result = entry.expected[1](error)

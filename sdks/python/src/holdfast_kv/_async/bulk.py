@@ -4,7 +4,7 @@ import asyncio  # async only
 import math
 from collections.abc import AsyncIterator, Callable, Sized
 from dataclasses import dataclass, field
-from typing import Any, Generic, TypeVar
+from typing import Any, TypeVar
 
 from .._asyncio_runtime import BulkInput, Returns, iterate
 from .._errors import HoldfastError
@@ -14,7 +14,6 @@ from .._retries import now_ms
 from .transport import AsyncTransport
 
 T = TypeVar("T")
-E = TypeVar("E", bound="Entry")
 
 UNSENT: Any = object()
 _END: Any = object()
@@ -36,7 +35,7 @@ class Entry:
         return self.is_write and self.result is not UNSENT
 
 
-class AsyncBulkCall(Generic[E]):
+class AsyncBulkCall[E: "Entry"]:
     """Sends one group after the other, and reads no further than the entry after the current one.
 
     It has no room in the window while it reads, so its input can come from calls of the same client.

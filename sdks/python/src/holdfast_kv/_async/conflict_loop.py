@@ -2,7 +2,6 @@
 
 from collections.abc import Callable
 from collections.abc import Set as AbstractSet
-from typing import TypeVar
 
 from .._asyncio_runtime import Returns, checked
 from .._errors import HoldfastError, bad_request
@@ -14,8 +13,6 @@ from .attempt import AsyncAttempt, Read
 from .transaction import AsyncTransaction
 from .transport import AsyncTransport
 
-R = TypeVar("R")
-
 # After these errors, nothing was applied, and the function can run again on a newer state.
 _CONFLICTS = ("HF_CONFLICT", "HF_COMPACTED")
 # When one of these attempts fails, the leaders reserve what it has read for the next one, for so long.
@@ -26,7 +23,7 @@ _BACKOFF_MS_MAX = 2000
 _DEADLINES_DEFAULT = 6
 
 
-async def run_transaction(
+async def run_transaction[R](
     transport: AsyncTransport, function: Callable[[AsyncTransaction], Returns[R]], deadline_ms: int | None
 ) -> R:
     ends_ms = None if deadline_ms is None else now_ms() + positive("deadline_ms", deadline_ms)

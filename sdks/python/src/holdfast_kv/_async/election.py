@@ -2,7 +2,7 @@
 
 import math
 from collections.abc import AsyncIterator
-from typing import Any, Generic, TypeVar, Unpack
+from typing import Any, Unpack
 
 from .._arguments import checks_arguments
 from .._codecs import from_model, readable, to_model
@@ -18,11 +18,9 @@ from .pagination import AsyncRows
 from .polls import AsyncPolls
 from .transport import AsyncTransport
 
-T = TypeVar("T")
-
 
 @checks_arguments
-class AsyncElection(Generic[T]):
+class AsyncElection[T]:
     """A leader election. Candidates become leader in the order of their campaigns."""
 
     def __init__(self, transport: AsyncTransport, keyspace: str, name: str, model: Any) -> None:

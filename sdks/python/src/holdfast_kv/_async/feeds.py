@@ -1,7 +1,5 @@
 """Change feeds. docs/guide/feeds.md describes their events and guarantees."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from functools import partial
 from typing import Any, Unpack

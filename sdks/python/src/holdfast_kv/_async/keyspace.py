@@ -1,9 +1,7 @@
 """Operations on the keys of one keyspace."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
-from typing import Any, Generic, NamedTuple, NoReturn, TypeVar, Unpack, overload
+from typing import Any, NamedTuple, NoReturn, TypeVar, Unpack, overload
 
 from .. import _shapes as shapes
 from .._arguments import checks_arguments
@@ -56,7 +54,6 @@ from .schedules import AsyncSchedules
 from .transport import AsyncTransport
 from .watch import AsyncWatch
 
-T = TypeVar("T")
 U = TypeVar("U")
 K = TypeVar("K", bound=Key)
 
@@ -77,7 +74,7 @@ def _split_many(options: Mapping[str, Any], kind: type) -> tuple[dict[str, Any],
 
 
 @checks_arguments
-class AsyncKeyspace(Generic[T]):
+class AsyncKeyspace[T]:
     """The keys of a keyspace, with values of the type `T`.
 
     A key is text or bytes, 1 to 4,096 bytes long, and a value has at most 1 MiB. All methods raise
@@ -353,7 +350,7 @@ class _Position(NamedTuple):
     rows_left: int | None
 
 
-class AsyncScan(Generic[T]):
+class AsyncScan[T]:
     """The rows of a listing, all at one revision. It fails with `HF_COMPACTED` after the retention window."""
 
     def __init__(

@@ -1,10 +1,8 @@
 """A message that has been received, and the requests that extend or end its delivery."""
 
-from __future__ import annotations
-
 import sys
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, Unpack
+from typing import TYPE_CHECKING, Any, Unpack
 
 from .. import _shapes as shapes
 from .._arguments import checks_arguments
@@ -21,7 +19,6 @@ from .renewal import AsyncLossSignal
 if TYPE_CHECKING:
     from .queue import AsyncQueue
 
-T = TypeVar("T")
 
 # The most messages in one request.
 MESSAGES_MAX = 100
@@ -31,7 +28,7 @@ _ERROR_CHARS_MAX = 2000
 
 
 @checks_arguments
-class AsyncMessage(Generic[T]):
+class AsyncMessage[T]:
     """One delivery of a message. Its methods raise `HF_RECEIPT_STALE` once the delivery has ended.
 
     Attributes:

@@ -2,18 +2,15 @@
 
 from collections import deque
 from collections.abc import Callable, Iterable
-from typing import Any, Generic, Self, TypeVar
+from typing import Any, Self
 
 from .._asyncio_runtime import Returns
 from .._protocol import Request, present
 from .._shapes import Shape
 from .transport import AsyncTransport
 
-T = TypeVar("T")
-P = TypeVar("P")
 
-
-class AsyncRows(Generic[T, P]):
+class AsyncRows[T, P]:
     """Continues where it was after an error or a cancellation, whereas a generator would end silently.
 
     `load` returns the rows at a position, and the next position, which is None after the last page.

@@ -1,12 +1,10 @@
 """Queues. docs/guide/queues.md describes their guarantees."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import AsyncIterator, Callable, Sequence
 from functools import partial
 from types import EllipsisType
-from typing import Any, Generic, TypeVar, Unpack
+from typing import Any, Unpack
 
 from .._arguments import checks_arguments
 from .._asyncio_runtime import BulkInput, Returns, check_callback
@@ -35,15 +33,13 @@ from .polls import AsyncPolls
 from .transport import AsyncTransport
 from .worker import AsyncWorker
 
-T = TypeVar("T")
-
 _BATCH_BYTES_MAX = 256 * 1024
 _VISIBILITY_MS_DEFAULT = 30_000
 _VISIBILITY_MS_MAX = 43_200_000
 
 
 @checks_arguments
-class AsyncQueue(Generic[T]):
+class AsyncQueue[T]:
     """A queue of JSON messages, each of which is delivered at least once. It needs no creation."""
 
     def __init__(self, transport: AsyncTransport, keyspace: str, name: str, model: Any) -> None:

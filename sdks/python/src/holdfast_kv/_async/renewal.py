@@ -1,7 +1,5 @@
 """Keeps a lock, a lease or the delivery of a message alive, and signals its loss."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 

@@ -1,7 +1,5 @@
 """Schedules. docs/guide/schedules.md describes their expressions and guarantees."""
 
-from __future__ import annotations
-
 from collections.abc import AsyncIterator
 from functools import partial
 from typing import Any, Unpack

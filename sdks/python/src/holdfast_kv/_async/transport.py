@@ -343,9 +343,7 @@ class AsyncTransport:
             self._windows.executed(members.get("revision", 0), sent_ms, call.after_revision)
         return result
 
-    async def events(
-        self, request: Request, deadline_ms: int = 3000
-    ) -> AsyncGenerator[ServerSentEvent, None]:
+    async def events(self, request: Request, deadline_ms: int = 3000) -> AsyncGenerator[ServerSentEvent]:
         """The server-sent events of one connection."""
         at, pool = self._choose(request), self._session.pools["watches"]
         if not await pool.slots.acquire(lambda: 0):

@@ -3,7 +3,7 @@
 from collections import deque
 from collections.abc import AsyncGenerator
 from contextlib import aclosing
-from typing import Any, Generic, Self, TypeAlias, TypeVar
+from typing import Any, Self
 
 from .. import _shapes as shapes
 from .._asyncio_runtime import outside_cancel_scopes
@@ -24,14 +24,12 @@ from .._results import Event
 from .._retries import backoff_ms
 from .transport import AsyncTransport, logger
 
-T = TypeVar("T")
-
 # A complete revision, with its events that are not yet delivered.
-_Batch: TypeAlias = tuple[int, deque[Event[T]]]
-_Stream: TypeAlias = AsyncGenerator[_Batch[T], None]
+type _Batch[T] = tuple[int, deque[Event[T]]]
+type _Stream[T] = AsyncGenerator[_Batch[T]]
 
 
-class AsyncWatch(Generic[T]):
+class AsyncWatch[T]:
     """Delivers each change once, in the order of revisions, and reconnects for as long as it takes.
 
     Without `from_revision`, it delivers every change after the `with` statement was entered. It raises

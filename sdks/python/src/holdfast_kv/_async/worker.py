@@ -1,10 +1,8 @@
 """Receives the messages of a queue in the background, and runs a handler for each one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Self
 
 from .._asyncio_runtime import Flag, Returns, checked, outside_cancel_scopes, spawn
 from .._errors import HoldfastError, bad_request
@@ -18,7 +16,6 @@ from .transport import logger
 if TYPE_CHECKING:
     from .queue import AsyncQueue
 
-T = TypeVar("T")
 
 # A worker receives ahead while its handlers take less than this on average.
 _QUICK_HANDLER_MS = 100
@@ -44,7 +41,7 @@ def _log(error: Exception, message: AsyncMessage[Any] | None) -> None:
         logger.error("%s has failed", subject, exc_info=error)
 
 
-class AsyncWorker(Generic[T]):
+class AsyncWorker[T]:
     """Receives messages and runs a handler for each one. Leaving its `with` statement closes it."""
 
     def __init__(

@@ -1,8 +1,6 @@
 # Generated from _async/batch.py by generate.py. Do not edit.
 """Many independent operations in few requests."""
 
-from __future__ import annotations
-
 import secrets
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Mapping, Sequence
@@ -223,7 +221,7 @@ class Batch(Builder):
             raise bad_request("a batch is sent once")
 
 
-def send_many(
+def send_many[T](
     transport: Transport,
     source: BulkInput[T],
     add: Callable[[Batch, T], object],
@@ -346,7 +344,7 @@ def _settle(entry: _Operation, row: dict[str, Any]) -> HoldfastError | None:
         try:
             entry.result = entry.parse(row)
             return None
-        except (KeyError, HoldfastError):
+        except KeyError, HoldfastError:
             error = protocol_error("a result of the batch is malformed")
     if entry.expected is not None and error.code == entry.expected[0]:
         entry.result = entry.expected[1](error)

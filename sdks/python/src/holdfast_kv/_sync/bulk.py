@@ -4,7 +4,7 @@
 import math
 from collections.abc import Callable, Iterator, Sized
 from dataclasses import dataclass, field
-from typing import Any, Generic, TypeVar
+from typing import Any, TypeVar
 
 from .._errors import HoldfastError
 from .._protocol import Request, positive
@@ -14,7 +14,6 @@ from .._thread_runtime import BulkInput, Returns, iterate
 from .transport import Transport
 
 T = TypeVar("T")
-E = TypeVar("E", bound="Entry")
 
 UNSENT: Any = object()
 _END: Any = object()
@@ -36,7 +35,7 @@ class Entry:
         return self.is_write and self.result is not UNSENT
 
 
-class BulkCall(Generic[E]):
+class BulkCall[E: "Entry"]:
     """Sends one group after the other, and reads no further than the entry after the current one.
 
     It has no room in the window while it reads, so its input can come from calls of the same client.

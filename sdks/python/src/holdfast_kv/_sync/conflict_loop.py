@@ -3,7 +3,6 @@
 
 from collections.abc import Callable
 from collections.abc import Set as AbstractSet
-from typing import TypeVar
 
 from .._errors import HoldfastError, bad_request
 from .._protocol import (
@@ -15,8 +14,6 @@ from .attempt import Attempt, Read
 from .transaction import Transaction
 from .transport import Transport
 
-R = TypeVar("R")
-
 # After these errors, nothing was applied, and the function can run again on a newer state.
 _CONFLICTS = ("HF_CONFLICT", "HF_COMPACTED")
 # When one of these attempts fails, the leaders reserve what it has read for the next one, for so long.
@@ -27,7 +24,7 @@ _BACKOFF_MS_MAX = 2000
 _DEADLINES_DEFAULT = 6
 
 
-def run_transaction(
+def run_transaction[R](
     transport: Transport, function: Callable[[Transaction], Returns[R]], deadline_ms: int | None
 ) -> R:
     ends_ms = None if deadline_ms is None else now_ms() + positive("deadline_ms", deadline_ms)

@@ -3,7 +3,7 @@
 
 import math
 from collections.abc import Iterator
-from typing import Any, Generic, TypeVar, Unpack
+from typing import Any, Unpack
 
 from .._arguments import checks_arguments
 from .._codecs import from_model, readable, to_model
@@ -19,11 +19,9 @@ from .pagination import Rows
 from .polls import Polls
 from .transport import Transport
 
-T = TypeVar("T")
-
 
 @checks_arguments
-class Election(Generic[T]):
+class Election[T]:
     """A leader election. Candidates become leader in the order of their campaigns."""
 
     def __init__(self, transport: Transport, keyspace: str, name: str, model: Any) -> None:

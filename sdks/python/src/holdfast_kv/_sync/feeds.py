@@ -1,8 +1,6 @@
 # Generated from _async/feeds.py by generate.py. Do not edit.
 """Change feeds. docs/guide/feeds.md describes their events and guarantees."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import Any, Unpack

@@ -1,10 +1,8 @@
 # Generated from _async/keyspace.py by generate.py. Do not edit.
 """Operations on the keys of one keyspace."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from typing import Any, Generic, NamedTuple, NoReturn, TypeVar, Unpack, overload
+from typing import Any, NamedTuple, NoReturn, TypeVar, Unpack, overload
 
 from .. import _shapes as shapes
 from .._arguments import checks_arguments
@@ -57,7 +55,6 @@ from .schedules import Schedules
 from .transport import Transport
 from .watch import Watch
 
-T = TypeVar("T")
 U = TypeVar("U")
 K = TypeVar("K", bound=Key)
 
@@ -78,7 +75,7 @@ def _split_many(options: Mapping[str, Any], kind: type) -> tuple[dict[str, Any],
 
 
 @checks_arguments
-class Keyspace(Generic[T]):
+class Keyspace[T]:
     """The keys of a keyspace, with values of the type `T`.
 
     A key is text or bytes, 1 to 4,096 bytes long, and a value has at most 1 MiB. All methods raise
@@ -350,7 +347,7 @@ class _Position(NamedTuple):
     rows_left: int | None
 
 
-class Scan(Generic[T]):
+class Scan[T]:
     """The rows of a listing, all at one revision. It fails with `HF_COMPACTED` after the retention window."""
 
     def __init__(

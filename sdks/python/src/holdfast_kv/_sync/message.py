@@ -1,11 +1,9 @@
 # Generated from _async/message.py by generate.py. Do not edit.
 """A message that has been received, and the requests that extend or end its delivery."""
 
-from __future__ import annotations
-
 import sys
 from functools import cached_property
-from typing import TYPE_CHECKING, Any, Generic, TypeVar, Unpack
+from typing import TYPE_CHECKING, Any, Unpack
 
 from .. import _shapes as shapes
 from .._arguments import checks_arguments
@@ -22,7 +20,6 @@ from .renewal import LossSignal
 if TYPE_CHECKING:
     from .queue import Queue
 
-T = TypeVar("T")
 
 # The most messages in one request.
 MESSAGES_MAX = 100
@@ -32,7 +29,7 @@ _ERROR_CHARS_MAX = 2000
 
 
 @checks_arguments
-class Message(Generic[T]):
+class Message[T]:
     """One delivery of a message. Its methods raise `HF_RECEIPT_STALE` once the delivery has ended.
 
     Attributes:

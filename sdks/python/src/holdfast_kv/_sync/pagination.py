@@ -3,18 +3,15 @@
 
 from collections import deque
 from collections.abc import Callable, Iterable
-from typing import Any, Generic, Self, TypeVar
+from typing import Any, Self
 
 from .._protocol import Request, present
 from .._shapes import Shape
 from .._thread_runtime import Returns
 from .transport import Transport
 
-T = TypeVar("T")
-P = TypeVar("P")
 
-
-class Rows(Generic[T, P]):
+class Rows[T, P]:
     """Continues where it was after an error or a cancellation, whereas a generator would end silently.
 
     `load` returns the rows at a position, and the next position, which is None after the last page.

@@ -3,7 +3,7 @@
 
 import re
 from collections.abc import Iterator, Sequence
-from typing import Any, Generic, TypeVar
+from typing import Any
 
 from .. import _shapes as shapes
 from .._codecs import check_finite, readable, to_model
@@ -15,8 +15,6 @@ from .._sql_types import convert_durations, encode_parameters
 from .._unknown_members import carry_unknown
 from .pagination import Rows
 from .transport import Transport
-
-T = TypeVar("T")
 
 # White space and comments must be those of the server, or a statement that writes could be retried as a read.
 _FIRST_WORD = re.compile(r"(?:[\s\ufeff]|--[^\r\n]*|/\*.*?\*/)*+(\w*)", re.DOTALL)
@@ -47,7 +45,7 @@ def _subject(row: dict[str, Any]) -> str:
     return f"the row {row['_key']!r}" if "_key" in row else "a row"
 
 
-class Query(Generic[T]):
+class Query[T]:
     """The rows of a `SELECT`. Each iteration runs the query, and loads its pages on demand."""
 
     def __init__(

@@ -1,13 +1,11 @@
 # Generated from _async/queue.py by generate.py. Do not edit.
 """Queues. docs/guide/queues.md describes their guarantees."""
 
-from __future__ import annotations
-
 import itertools
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
 from types import EllipsisType
-from typing import Any, Generic, TypeVar, Unpack
+from typing import Any, Unpack
 
 from .._arguments import checks_arguments
 from .._callbacks import check_plain_callback
@@ -36,15 +34,13 @@ from .polls import Polls
 from .transport import Transport
 from .worker import Worker
 
-T = TypeVar("T")
-
 _BATCH_BYTES_MAX = 256 * 1024
 _VISIBILITY_MS_DEFAULT = 30_000
 _VISIBILITY_MS_MAX = 43_200_000
 
 
 @checks_arguments
-class Queue(Generic[T]):
+class Queue[T]:
     """A queue of JSON messages, each of which is delivered at least once. It needs no creation."""
 
     def __init__(self, transport: Transport, keyspace: str, name: str, model: Any) -> None:

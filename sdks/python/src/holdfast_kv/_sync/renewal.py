@@ -1,8 +1,6 @@
 # Generated from _async/renewal.py by generate.py. Do not edit.
 """Keeps a lock, a lease or the delivery of a message alive, and signals its loss."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 

@@ -1,8 +1,6 @@
 # Generated from _async/schedules.py by generate.py. Do not edit.
 """Schedules. docs/guide/schedules.md describes their expressions and guarantees."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from typing import Any, Unpack

@@ -337,7 +337,7 @@ class Transport:
             self._windows.executed(members.get("revision", 0), sent_ms, call.after_revision)
         return result
 
-    def events(self, request: Request, deadline_ms: int = 3000) -> Generator[ServerSentEvent, None]:
+    def events(self, request: Request, deadline_ms: int = 3000) -> Generator[ServerSentEvent]:
         """The server-sent events of one connection."""
         at, pool = self._choose(request), self._session.pools["watches"]
         if not pool.slots.acquire(lambda: 0):

@@ -4,7 +4,7 @@
 from collections import deque
 from collections.abc import Generator
 from contextlib import closing
-from typing import Any, Generic, Self, TypeAlias, TypeVar
+from typing import Any, Self
 
 from .. import _shapes as shapes
 from .._codecs import Codec
@@ -25,14 +25,12 @@ from .._retries import backoff_ms
 from .._thread_runtime import outside_cancel_scopes
 from .transport import Transport, logger
 
-T = TypeVar("T")
-
 # A complete revision, with its events that are not yet delivered.
-_Batch: TypeAlias = tuple[int, deque[Event[T]]]
-_Stream: TypeAlias = Generator[_Batch[T], None]
+type _Batch[T] = tuple[int, deque[Event[T]]]
+type _Stream[T] = Generator[_Batch[T]]
 
 
-class Watch(Generic[T]):
+class Watch[T]:
     """Delivers each change once, in the order of revisions, and reconnects for as long as it takes.
 
     Without `from_revision`, it delivers every change after the `with` statement was entered. It raises

@@ -1,11 +1,9 @@
 # Generated from _async/worker.py by generate.py. Do not edit.
 """Receives the messages of a queue in the background, and runs a handler for each one."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
-from typing import TYPE_CHECKING, Any, Generic, Self, TypeVar
+from typing import TYPE_CHECKING, Any, Self
 
 from .._errors import HoldfastError, bad_request
 from .._process import current_process
@@ -19,7 +17,6 @@ from .transport import logger
 if TYPE_CHECKING:
     from .queue import Queue
 
-T = TypeVar("T")
 
 # A worker receives ahead while its handlers take less than this on average.
 _QUICK_HANDLER_MS = 100
@@ -45,7 +42,7 @@ def _log(error: Exception, message: Message[Any] | None) -> None:
         logger.error("%s has failed", subject, exc_info=error)
 
 
-class Worker(Generic[T]):
+class Worker[T]:
     """Receives messages and runs a handler for each one. Leaving its `with` statement closes it."""
 
     def __init__(

@@ -289,6 +289,14 @@ async def test_parameters_and_columns_have_types(db: AsyncClient, keys: Keys) ->
             await keys.set("short", {}, where=condition, parameters=[parameter])
     numbers = [Decimal("1234567890123.45"), Decimal("0.000001")]
     assert await db.query("SELECT ($1 + $2)::text AS n", numbers).all() == [{"n": "1234567890123.450001"}]
+    total = "$1 + $2 AS n, [$1 - $1] AS zeros, 0.5 AS half"
+    update = f"UPDATE {keys.name} SET n = 1 WHERE _key = 'long' RETURNING {total}"
+    for rows in (
+        await db.query(f"SELECT {total}", numbers).all(),
+        (await db.execute(update, numbers)).rows,
+        (await db.transact([Statement(update, numbers)])).results[0].rows,
+    ):
+        assert repr(rows) == repr([{"n": sum(numbers), "zeros": [Decimal(0)], "half": 0.5}])
 
 
 async def test_sql_compares_times_and_decimals_by_their_values(db: AsyncClient, keys: Keys) -> None:

@@ -18,6 +18,7 @@ from ._errors import (
 )
 from ._generated import results as generated
 from ._options import Grant
+from ._sql_types import read_rows
 
 
 @dataclass(frozen=True, repr=False)
@@ -212,7 +213,7 @@ class Changes:
     columns: list[Column] = field(default_factory=list, compare=False)
 
     def _add(self, page: dict[str, Any]) -> None:
-        self.rows += page["rows"]
+        self.rows += read_rows(page)
         self.columns = list_columns(page)
         if (changes := page.get("changes")) is None:
             return

@@ -1,8 +1,10 @@
 """The types of statements that JSON lacks: those of parameters, and those of the columns of a result."""
 
+import math
 from collections.abc import Sequence
+from contextlib import suppress
 from datetime import date, timedelta
-from decimal import Decimal
+from decimal import Decimal, InvalidOperation
 from typing import Any, get_args
 
 from ._codecs import snapshot
@@ -28,6 +30,28 @@ def _find_type(value: Any) -> str:
         if elements and all(isinstance(element, kind) for element in elements):
             return name
     return "json"
+
+
+def read_rows(result: dict[str, Any]) -> list[dict[str, Any]]:
+    """The rows of a result without a model, in which the numbers of a `decimal` column are `Decimal`."""
+    rows: list[dict[str, Any]] = result["rows"]
+    for column in result.get("columns", ()):
+        if column["type"].startswith("decimal"):
+            name = column["name"]
+            for row in rows:
+                if name in row:
+                    row[name] = _to_decimal(row[name])
+    return rows
+
+
+def _to_decimal(value: Any) -> Any:
+    if isinstance(value, list):
+        return [_to_decimal(element) for element in value]
+    if isinstance(value, float) and math.isfinite(value):
+        # The parser has kept the digits that a float lacks. No Decimal has an exponent of 19 digits.
+        with suppress(InvalidOperation):
+            return Decimal(repr(value))
+    return Decimal(value) if type(value) is int else value
 
 
 def convert_durations(model: Any, columns: list[dict[str, str]], rows: list[dict[str, Any]]) -> None:

@@ -9,6 +9,7 @@ from .._errors import HoldfastError
 from .._options import PreparedMessage, Statement
 from .._protocol import Request, present
 from .._results import StatementResult, TransactResult, list_columns
+from .._sql_types import read_rows
 from .query import _statement, _writes, check_numbers
 from .transport import Transport
 
@@ -37,7 +38,7 @@ def transact(
     response = transport.send(request, shapes.LIST_RESULT)
     results = [
         StatementResult(
-            result["rows"],
+            read_rows(result),
             result.get("changes", {}).get("changed", 0),
             result.get("warnings", []),
             list_columns(result),

@@ -11,7 +11,7 @@ from .._errors import HoldfastError, bad_request
 from .._model_fields import load_row
 from .._protocol import PAGE_ROWS_MAX, Request, positive, present, with_read_options
 from .._results import Changes, Column, QueryPage, list_columns, statement_error
-from .._sql_types import convert_durations, encode_parameters
+from .._sql_types import convert_durations, encode_parameters, read_rows
 from .._unknown_members import carry_unknown
 from .pagination import Rows
 from .transport import Transport
@@ -107,7 +107,7 @@ class Query[T]:
         # An empty result would look like that of the explained statement.
         if "plan" in page:
             raise bad_request("EXPLAIN has no rows: call plan() for its result")
-        rows = page["rows"]
+        rows: list[Any] = read_rows(page) if self._model is Any else page["rows"]
         if self._model is not Any:
             convert_durations(self._model, page.get("columns", []), rows)
             rows = [self._to_model(row) for row in rows]

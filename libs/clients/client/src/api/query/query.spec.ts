@@ -23,6 +23,16 @@ it('returns no changed number: the error names the row, and the option for such 
   ]);
 });
 
+it.each([false, true])(
+  'names the column of a decimal that no number holds, with bigint: %s',
+  async (bigint) => {
+    const rows = ['{"_key":"a","n":1.5,"total":12345678901234.5678}'];
+    await expect(resultOf(rows, { bigint }).all()).rejects.toMatchObject({
+      detail: expect.stringMatching(/"a".*the column "total".*with ::text$/) as string,
+    });
+  },
+);
+
 it('sends no changed number', () => {
   const query = (parameter: unknown) => () =>
     queryOver(

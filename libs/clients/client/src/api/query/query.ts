@@ -1,5 +1,5 @@
 import { asError, type Revision } from '@holdfast/io';
-import { parseExactJson } from '@holdfast/json';
+import { parseExactJson, parseVerbatimJson } from '@holdfast/json';
 import {
   type ChangedRows,
   classifyStatement,
@@ -254,7 +254,28 @@ export function parseRow(text: string, bigint: boolean): unknown {
   } catch (cause) {
     const { _key: key } = JSON.parse(text) as { readonly _key?: unknown };
     const place = typeof key === 'string' ? `the row of the key ${JSON.stringify(key)}` : 'a row';
-    const detail = `${place} cannot be read: ${asError(cause).message}${bigint ? '' : '; see the option bigint'}`;
+    const detail = `${place} cannot be read: ${describeLongNumber(text, bigint) ?? asError(cause).message}`;
     throw new HoldfastError('HF_BAD_REQUEST', { detail, cause });
+  }
+}
+
+/** Undefined in a runtime that does not provide the text of numbers. */
+function describeLongNumber(row: string, bigint: boolean): string | undefined {
+  const columns = Object.entries(parseVerbatimJson(row) as object);
+  const findUnreadable = (asBigint: boolean): string | undefined =>
+    columns.find(([, value]) => !isReadable(JSON.stringify(value), asBigint))?.[0];
+  const fraction = findUnreadable(true);
+  const name = fraction ?? findUnreadable(bigint);
+  if (name === undefined) return undefined;
+  const repair = fraction === undefined ? 'set the option bigint, or select it' : 'select it';
+  return `a number in the column ${JSON.stringify(name)} has more digits than a JavaScript number can hold: ${repair} with ::text`;
+}
+
+function isReadable(json: string, bigint: boolean): boolean {
+  try {
+    parseExactJson(json, bigint);
+    return true;
+  } catch {
+    return false;
   }
 }

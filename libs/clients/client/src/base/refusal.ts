@@ -174,7 +174,7 @@ function transactionRefusal(transaction: TransactionRequest): HoldfastError | un
   if (excess !== undefined) return excess;
   const all = [...checks, ...steps];
   if (all.reduce((sum, { key }) => sum + key.length, 0) > TRANSACTION_KEY_BYTES_MAX) {
-    const detail = `the keys of a transaction have at most ${TRANSACTION_KEY_BYTES_MAX} bytes together`;
+    const detail = `the keys of a transaction have at most ${TRANSACTION_KEY_BYTES_MAX} bytes together, counted in each check and step`;
     return new HoldfastError('HF_BATCH_TOO_LARGE', { detail });
   }
   if (misusesResultStep(transaction))

@@ -25,6 +25,8 @@ export class MismatchError extends FieldError {
   readonly reason: string;
   /** Set by a range: its work for the page until it found the value. */
   work = { entries: 0, rows: 0, steps: 0 };
+  /** In a join: the name of the table whose row has the value. */
+  table: string | undefined;
   readonly #explain: Explain;
 
   /** @param key empty if the value belongs to no stored row */
@@ -38,8 +40,8 @@ export class MismatchError extends FieldError {
   }
 
   /** The same mismatch, for a value that a join has copied from a field of a stored row. */
-  locate(key: Uint8Array, name: string): MismatchError {
-    return new MismatchError(key, undefined, this.#explain, name);
+  locate(key: Uint8Array, name: string, table: string): MismatchError {
+    return Object.assign(new MismatchError(key, undefined, this.#explain, name), { table });
   }
 }
 

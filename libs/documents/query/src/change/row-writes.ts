@@ -156,10 +156,19 @@ function describeSecondChange(key: Uint8Array): string {
 /** Whether the caller may write this row. It reports a denial, so call it only for a row that is to be written. */
 export type PermitWrite = (key: Uint8Array) => boolean;
 
+/** An undeclared field beside an interval is read as a time. The reason itself is the outcome of log entries, and so cannot change. */
+function withRepair(reason: string): string {
+  return reason.replace(
+    /(time \+ interval has no result for a string) and a number$/,
+    '$1 that is no time; to add to a duration, write DURATION(field::interval + …)',
+  );
+}
+
 /** The failure of a row in the terms of the API. @throws errors that are not caused by the row */
 export function toRowError(error: unknown): HoldfastError {
   if (error instanceof MismatchError) return new HoldfastError('HF_QUERY_INVALID', { detail: error.reason });
-  if (error instanceof FieldError) return new HoldfastError('HF_QUERY_INVALID', { detail: error.message });
+  if (error instanceof FieldError)
+    return new HoldfastError('HF_QUERY_INVALID', { detail: withRepair(error.message) });
   if (error instanceof CostError) return new HoldfastError('HF_QUERY_TOO_LARGE', { detail: error.message });
   if (error instanceof HoldfastError) return error;
   throw error;

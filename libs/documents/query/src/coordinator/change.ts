@@ -176,8 +176,12 @@ export class Change {
       );
     const refusal = revisionRefusal(request);
     if (refusal !== undefined) throw refusal;
-    if (this.batchRows !== undefined && (this.mustBeAtomic || transaction !== undefined))
-      throw badRequest('the statement is one transaction: it takes no cursor, and atomic cannot be false');
+    if (this.batchRows === undefined || (!this.mustBeAtomic && transaction === undefined)) return;
+    const clause = this.#planned.insertion ? 'INSERT' : this.hasLimit ? 'LIMIT' : 'RETURNING';
+    const subject = transaction
+      ? 'the statement is part of a transaction'
+      : `a statement with ${clause} is one transaction`;
+    throw badRequest(`${subject}: it takes no cursor, and atomic cannot be false`);
   }
 
   async #explain(): Promise<StatementPage> {

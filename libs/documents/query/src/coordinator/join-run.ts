@@ -68,7 +68,11 @@ export class JoinRun {
       // Joined rows have only the keys that the statement uses. With all of them, the same error names its row.
       const again = new JoinRun(this.#scope, withKeys(this.#plan)).#page(cursor, rowsMax, pause, ahead);
       const named: unknown = await again.catch((other: unknown) => other);
-      throw named instanceof MismatchError ? named : error;
+      const found = named instanceof MismatchError ? named : error;
+      const step = this.#plan.steps.find(({ name }) => name === found.table);
+      if (step?.kind !== 'keyspace') throw found;
+      const detail = `the keyspace ${JSON.stringify(step.keyspace)}: ${found.message}`;
+      throw new HoldfastError('HF_QUERY_INVALID', { detail });
     }
   }
 

@@ -44,7 +44,7 @@ export function nameKeyspace(error: HoldfastError, { text, cursor }: StatementRe
   return names.length === 0 ? error : locate(error, text, names, reason);
 }
 
-/** Adds the keyspace to the message of a `MismatchError`. In a join, the name of its field begins with its table instead. */
+/** Adds the keyspace to the message of a `MismatchError`. A join does that itself. */
 function nameSource(error: HoldfastError, text: string, detail: string): HoldfastError {
   const { keyspaces, statement } = parseQuery(text);
   const read = (statement.kind === 'insert' ? statement.source?.query.keyspaces : undefined) ?? keyspaces;

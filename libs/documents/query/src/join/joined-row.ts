@@ -108,5 +108,5 @@ function locate(error: MismatchError, members: string): MismatchError {
   const rows = JSON.parse(`{${members}}`) as Partial<Record<string, { readonly _key?: unknown } | null>>;
   const key = field === undefined ? undefined : rows[table]?._key;
   const name = field === undefined ? String(table) : `${formatPath([table])}.${field}`;
-  return error.locate(typeof key === 'string' ? utf8(key) : EMPTY_BYTES, name);
+  return error.locate(typeof key === 'string' ? utf8(key) : EMPTY_BYTES, name, String(table));
 }

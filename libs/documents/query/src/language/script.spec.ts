@@ -54,9 +54,10 @@ describe('a transaction', () => {
   });
 
   it.each([
-    ['BEGIN;', 'line 1, column 1: a transaction begins'],
+    ['BEGIN;', 'line 1, column 1: COMMIT is missing'],
+    ['BEGIN; SELECT 1;', 'line 1, column 1: COMMIT is missing'],
     ['BEGIN READ ONLY; SELECT 1; COMMIT', 'line 1, column 1: a transaction begins'],
-    ['BEGIN; SELECT 1; COMMIT WORK now', 'line 1, column 1: a transaction begins'],
+    ['BEGIN; SELECT 1; COMMIT WORK now', 'line 1, column 1: COMMIT is missing'],
     ['BEGIN; COMMIT; SELECT 1', 'line 1, column 16: a transaction begins'],
     ['BEGIN; SELECT 1; ROLLBACK;\nSELECT 2; COMMIT', 'line 2, column 1: a transaction begins'],
     ["BEGIN; SELECT '; COMMIT;", 'line 1, column 15: a string has no closing quote'],

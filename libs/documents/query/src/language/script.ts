@@ -7,6 +7,7 @@ const BEGIN = /^(?:BEGIN(?: WORK| TRANSACTION)?|START TRANSACTION)$/;
 const END = /^(?:(COMMIT|END)|ROLLBACK|ABORT)(?: WORK| TRANSACTION)?$/;
 const TRANSACTION_SYNTAX =
   'a transaction begins with "BEGIN;", which takes no options, and ends with "COMMIT;" or "ROLLBACK;"';
+const MISSING_COMMIT = 'COMMIT is missing: end this transaction with "COMMIT;" or "ROLLBACK;"';
 const POSITION = /\bline (\d+), column (\d+): /;
 
 /** A place in a script. Both count from 1, and columns count code points. */
@@ -117,10 +118,12 @@ export function readTransaction(statements: readonly ScriptStatement[]): Transac
   const first = statements.at(0);
   if (first === undefined || !beginsTransaction(first)) return undefined;
   const last = statements.findIndex((statement) => END.test(listWords(statement)));
-  const misplaced = last === -1 || !BEGIN.test(listWords(first)) ? first : statements.at(last + 1);
+  const isBegun = BEGIN.test(listWords(first));
+  const misplaced = last === -1 || !isBegun ? first : statements.at(last + 1);
   if (misplaced !== undefined) {
+    const reason = isBegun && last === -1 ? MISSING_COMMIT : TRANSACTION_SYNTAX;
     // A stray quote hides the end of the transaction.
-    const problem = findLexicalError(statements.at(-1) ?? first) ?? locateAt(misplaced, TRANSACTION_SYNTAX);
+    const problem = findLexicalError(statements.at(-1) ?? first) ?? locateAt(misplaced, reason);
     return { statements: [], isRolledBack: false, problem };
   }
   const isRolledBack = END.exec(listWords(statements[last]))?.[1] === undefined;

@@ -43,3 +43,28 @@ it('says how far a change had come when its keyspace was replaced', async () => 
     /2 rows were changed up to the key "b".*the keyspace "t" has been replaced/,
   );
 });
+
+it('names the one limit or clause that stands in the way of a change', async () => {
+  const cluster = new SimulatedCluster({ nodes: 1 }).startAll();
+  const db = cluster.connect(0);
+  await cluster.pass(3000);
+  await cluster.settle(db.keyspaces.create('t'));
+  await cluster.settle(db.indexes.create('t', 'tags', ['tags'], { unique: true }));
+  const rows = Array.from(
+    { length: 211 },
+    (_, i) => [String(i), { next: Array.from({ length: 100 }, (_, j) => 100 * i + j) }] as const,
+  );
+  await cluster.settle(db.keyspace('t').setMany(rows));
+  const run = (text: string, options = {}) => cluster.settle(db.query(text, [], options).changes());
+  await expect(run('UPDATE t SET tags = next WHERE TRUE')).rejects.toThrow(
+    'but it adds 21100 values to unique and global indexes, and the limit is 21000: set atomic to false',
+  );
+  for (const [clause, text] of [
+    ['LIMIT', 'DELETE FROM t WHERE TRUE LIMIT 1'],
+    ['RETURNING', 'DELETE FROM t WHERE TRUE RETURNING _key'],
+    ['INSERT', "INSERT INTO t (_key) VALUES ('a')"],
+  ])
+    await expect(run(text, { atomic: false })).rejects.toThrow(
+      `a statement with ${clause} is one transaction`,
+    );
+});

@@ -61,6 +61,16 @@ it.each([undefined, 'id'])(
   },
 );
 
+it.each(['TRUE', "_key = 'a'"])(
+  'names the repair for a sum with an undeclared duration, WHERE %s',
+  async (where) => {
+    const t = await create({ a: { took: 'PT10H' } });
+    const update = (value: string) => query(`UPDATE ${t} SET took = ${value} WHERE ${where} RETURNING took`);
+    await expectInvalid(update("took + INTERVAL '1 hour'"), 'write DURATION(field::interval + …)');
+    expect(await update("DURATION(took::interval + INTERVAL '1 hour')")).toEqual([{ took: 'PT11H' }]);
+  },
+);
+
 describe('a sum', () => {
   let t: string;
   beforeAll(async () => {
@@ -124,7 +134,11 @@ describe('a comparison with a key', () => {
     'customers c LEFT JOIN orders o ON c._key = o.customer_id',
     'orders o JOIN customers c ON c._key = CAST(o.customer_id AS TEXT) WHERE c._key <> o.customer_id',
   ])('fails for a number: %s', (from) =>
-    expectInvalid(query(fill(`SELECT c.name FROM ${from}`)), 'row "b"', 'CAST(o.customer_id AS TEXT)'),
+    expectInvalid(
+      query(fill(`SELECT c.name FROM ${from}`)),
+      `the keyspace "${orders}": in the row "b"`,
+      'CAST(o.customer_id AS TEXT)',
+    ),
   );
 
   it.each([

@@ -92,7 +92,7 @@ describe('atomicity', () => {
     await create('long_keys', Object.fromEntries(keys.map((key) => [key, { n: 0 }])));
     expect(await failure(client.query('DELETE FROM long_keys WHERE TRUE RETURNING n').all())).toMatchObject({
       code: 'HF_QUERY_TOO_LARGE',
-      detail: containing('the keys of a transaction have at most'),
+      detail: containing('the keys of its 300 rows have 1200790 bytes, and the limit is about 1048576:'),
     });
   });
 });

@@ -8,8 +8,8 @@ import {
   ExcessError,
   type StatementPage,
 } from '@holdfast/query';
-import type { Idempotency, Transport } from '@holdfast/transport';
-import { hasCode, HoldfastError } from '@holdfast/wire';
+import type { Idempotency, TransactionRequest, Transport } from '@holdfast/transport';
+import { hasCode, HoldfastError, TRANSACTION_KEY_BYTES_MAX } from '@holdfast/wire';
 import { BatchSize } from '../batches/batch-size.ts';
 import { type BatchAttempt, type BatchEnding, commitBatch } from '../batches/commit-batch.ts';
 import { ConflictLoop } from '../retry/conflict-loop.ts';
@@ -122,7 +122,7 @@ export class ChangeRunner implements ChangeCommitter {
     } catch (error) {
       if (!isRefusalOfRows(error) || keys === 0) throw error;
       if (error.code === 'HF_BATCH_TOO_LARGE' && (batchRows === undefined || keys > 1))
-        return { excess: new ExcessError(error.detail ?? error.message, change.advice), keys };
+        return { excess: new ExcessError(describeExcess(error, transaction), change.advice), keys };
       // Only the next attempt can tell why a range cannot evaluate a row.
       if (error.code === 'HF_PRECONDITION_FAILED' || saved.isInRanges === true)
         return { conflict: { ...conflict, remedy: conflict.remedy ?? 'avoided' }, keys };
@@ -131,6 +131,15 @@ export class ChangeRunner implements ChangeCommitter {
     }
     return result === undefined ? { conflict, keys } : { result };
   }
+}
+
+/** The limit that a change exceeds, in terms of its rows, and without the advice for transactions. */
+function describeExcess({ detail, message }: HoldfastError, { success }: TransactionRequest): string {
+  if (detail?.startsWith('the keys of a transaction') !== true)
+    return (detail ?? message).replace(/: write fewer rows at once$/, '');
+  const bytes = success.reduce((sum, { key }) => sum + key.length, 0);
+  // The key of a row is in its check and in its step, and the record of the statement has keys too.
+  return `the keys of its ${success.length} rows have ${bytes} bytes, and the limit is about ${TRANSACTION_KEY_BYTES_MAX / 2}`;
 }
 
 /** Whether a transaction was refused for what it writes, so that it is no use to send it again. */

@@ -448,7 +448,7 @@ export class GroupAttempt implements Attempt {
       const all = { claimed, left: changes.flatMap(({ left }) => left) };
       const result = await this.#claims.lock(all, this.#parts.length === 0);
       if (this.#phase !== 'prepared') return;
-      if (result.kind === 'failed') return this.#claimFailed(result.code);
+      if (result.kind === 'failed') return this.#claimFailed(result.code, undefined, result.detail);
       if (result.kind === 'taken') return this.#taken(result.conflicts, foreseen, since);
       this.#granted = { succeeded, claims: result.claims };
     } else if (voted.some((claims) => claims !== undefined)) {
@@ -486,12 +486,12 @@ export class GroupAttempt implements Attempt {
   }
 
   /** The delay is random, because two transactions that need the claims of each other must not try again at the same time. */
-  #claimFailed(code: ErrorCode, conflicts?: readonly UniqueConflict[]): void {
+  #claimFailed(code: ErrorCode, conflicts?: readonly UniqueConflict[], detail?: string): void {
     if (this.#phase !== 'prepared') return;
     if (PASSING.has(code)) return this.#abort(code, randomInteger(this.#node.context.random, 1, RETRY_MS));
     this.#end();
     this.#release();
-    this.#first.giveUp(code, conflicts);
+    this.#first.giveUp(code, conflicts, detail);
   }
 
   /** Releases all locks. The members begin again after the delay. */

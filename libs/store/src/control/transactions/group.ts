@@ -65,7 +65,7 @@ export interface Member {
   join(attempt: Attempt): void;
   /** @param code the response if no later attempt succeeds; undefined: as before */
   retry(code: ErrorCode | undefined, delayMs: number): void;
-  giveUp(code: ErrorCode, conflicts?: readonly UniqueConflict[]): void;
+  giveUp(code: ErrorCode, conflicts?: readonly UniqueConflict[], detail?: string): void;
   settle(outcome: MutationOutcome): void;
   fail(failure: WriteFailure, leader: NodeId | 0): void;
 }

@@ -105,16 +105,16 @@ export class RunningTransaction implements Member {
   }
 
   /** Ends without a decision. An earlier request with the same idempotency key may have been applied. */
-  giveUp(code: ErrorCode, conflicts?: readonly UniqueConflict[]): void {
+  giveUp(code: ErrorCode, conflicts?: readonly UniqueConflict[], detail?: string): void {
     const { replica, isNamed } = this.request;
     const own = this.#division?.own;
     this.#attempt = undefined;
     if (!isNamed || own === undefined || !replica.isLeader || !this.request.wants())
-      return this.#refuse(code, conflicts);
+      return this.#refuse(code, conflicts, detail);
     // Its intervals can be in several ranges by now.
     this.#record(withoutIntervals(own), { ...tally([], []), isOver: true }, (verdict) =>
       // After a split, another range has the record of an earlier request.
-      this.#refuse(verdict === 'moved' ? 'HF_WRONG_RANGE' : code, conflicts),
+      this.#refuse(verdict === 'moved' ? 'HF_WRONG_RANGE' : code, conflicts, detail),
     );
   }
 
@@ -243,9 +243,9 @@ export class RunningTransaction implements Member {
     this.#node.ranges.wake(replica);
   }
 
-  #refuse(code: ErrorCode, conflicts?: readonly UniqueConflict[]): void {
+  #refuse(code: ErrorCode, conflicts?: readonly UniqueConflict[], detail?: string): void {
     this.#end();
-    this.request.refused(code, conflicts);
+    this.request.refused(code, conflicts, detail);
   }
 
   #end(): void {

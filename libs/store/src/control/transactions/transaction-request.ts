@@ -37,7 +37,7 @@ export interface TransactionRequest {
   /** Exactly one of these is called. */
   settled(outcome: MutationOutcome): void;
   failed(failure: WriteFailure, leader: Parameters<WriteWaiter['failed']>[2]): void;
-  refused(code: ErrorCode, conflicts?: readonly UniqueConflict[]): void;
+  refused(code: ErrorCode, conflicts?: readonly UniqueConflict[], detail?: string): void;
 }
 
 export type CoordinatorContext = Pick<

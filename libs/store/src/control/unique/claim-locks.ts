@@ -44,7 +44,7 @@ export type ClaimResult =
   | { readonly kind: 'granted'; readonly claims: readonly GrantedClaim[] }
   | { readonly kind: 'taken'; readonly conflicts: readonly UniqueConflict[] }
   /** Another attempt can succeed, unless the code excludes that. */
-  | { readonly kind: 'failed'; readonly code: ErrorCode };
+  | { readonly kind: 'failed'; readonly code: ErrorCode; readonly detail?: string };
 
 /** What prevents a range from granting all claims of a request. */
 type Obstacle =
@@ -98,8 +98,13 @@ export class ClaimLocks {
     if (claimed.some(({ key }) => key.length === UNCLAIMABLE.length))
       return { kind: 'failed', code: 'HF_VALUE_NOT_INDEXABLE' };
     const bytes = claimed.reduce((sum, { key, row }) => sum + key.length + row.length, 0);
-    if (claimed.length > CLAIMS_MAX || bytes > CLAIM_BYTES_MAX)
-      return { kind: 'failed', code: 'HF_BATCH_TOO_LARGE' };
+    if (claimed.length > CLAIMS_MAX || bytes > CLAIM_BYTES_MAX) {
+      const detail =
+        claimed.length > CLAIMS_MAX
+          ? `it adds ${claimed.length} values to unique and global indexes, and the limit is ${CLAIMS_MAX}`
+          : `its new values in unique and global indexes have ${bytes} bytes with their keys, and the limit is ${CLAIM_BYTES_MAX}`;
+      return { kind: 'failed', code: 'HF_BATCH_TOO_LARGE', detail };
+    }
     const twice = claimedTwice(claimed);
     if (twice.length > 0) return this.#refuseTwice(twice.slice(0, SMALL_CLAIMS_MAX));
     const giving = new BytesMap<Uint8Array>();

@@ -36,7 +36,7 @@ import type { Merges } from '../../control/merge/merges.ts';
 import type { DecisionLog } from '../../control/placement/decision-log.ts';
 import type { Splits } from '../../control/split/splits.ts';
 import { dataKey, decodeKeyspaceId, decodeUserKey } from '../../base/tree-keys.ts';
-import { CLAIM_BYTES_MAX, CLAIMS_MAX, type UniqueConflict } from '../../control/unique/claim-locks.ts';
+import type { UniqueConflict } from '../../control/unique/claim-locks.ts';
 import { SMALL_CLAIMS_MAX } from '../../control/unique/claim-messages.ts';
 import { type DataCall, OpWait } from '../../base/peers/data-call.ts';
 import { refuseWhatFails } from './failed-read.ts';
@@ -53,7 +53,10 @@ import type { Deletion, PendingWrite, WriteProposer } from './write-proposer.ts'
 import { RANGE_INDEXES_MAX } from '../../range/state/indexes/range-index.ts';
 import { weighDefinitions } from '../../range/state/descriptor-limits.ts';
 
-const INDEX_RULES = `in unique and global indexes, a write adds at most ${CLAIMS_MAX} values, of ${CLAIM_BYTES_MAX} bytes with their keys; until the upgrade to format 7 is finalized, a transaction has ${SMALL_CLAIMS_MAX} such values and ${SMALL_TRANSACTION_STEPS_MAX} steps; ${TRANSACTION_INDEX_RULE}`;
+/** Other ranges answer with a code alone, which stands for one of these. */
+const RANGE_RULES = `until the upgrade to format 7 is finalized, a transaction has ${SMALL_TRANSACTION_STEPS_MAX} steps, and ${SMALL_CLAIMS_MAX} values in unique and global indexes; ${TRANSACTION_INDEX_RULE}`;
+
+const FEWER_ROWS = 'write fewer rows at once';
 
 const RESULT_KEY_RULE =
   'the key of a result step must be in the range of the greatest key of its transaction';
@@ -274,9 +277,13 @@ export class WriteExecutor implements WriteProposer {
         ended();
         waiter.failed(op, failure, leader);
       },
-      refused: (code, conflicts) => {
+      refused: (code, conflicts, limit) => {
         ended();
-        if (code === 'HF_BATCH_TOO_LARGE') return this.refuseByLimit(write, { code, detail: INDEX_RULES });
+        if (code === 'HF_BATCH_TOO_LARGE')
+          return this.refuseByLimit(write, {
+            code,
+            detail: limit === undefined ? RANGE_RULES : `${limit}: ${FEWER_ROWS}`,
+          });
         const conflict = conflicts?.[0];
         // Other ranges answer with a code alone.
         const isFenced =

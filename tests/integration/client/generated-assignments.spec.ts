@@ -97,7 +97,11 @@ it('changes what the model knows and nothing else, or refuses the write', async 
 
     const removes = names.some((name) => /^(remove(Line|Entry)|move|switch)/.test(name));
     const mayFail =
-      isOutdated || !isCarried || (removes && names.length > 1) || names.includes('removeHolder');
+      isOutdated ||
+      !isCarried ||
+      (removes && names.length > 1) ||
+      names.includes('removeHolder') ||
+      names.includes('switchPay');
     const context = JSON.stringify({ seed, names, isCarried, isOutdated, outcome });
     if (outcome.status === 'rejected')
       expect([mayFail, outcome.reason.code], context).toEqual([true, 'HF_PATCH_FAILED']);

@@ -234,10 +234,11 @@ it.for<[string, z.ZodType, stored: unknown, written: unknown, result: unknown]>(
     z.union([z.object({ a: z.int() }), z.object({ b: z.int() })]),
     { a: 1, x: 1 },
     { b: 1 },
-    { b: 1 },
+    { a: 1, x: 1 },
   ],
   ['the same alternative', Pay, HELD, { kind: 'card', n: 2 }, { ...HELD, n: 2 }],
-  ['another alternative', Pay, HELD, { kind: 'bank' }, { kind: 'bank' }],
+  ['another alternative', Pay, HELD, { kind: 'bank' }, HELD],
+  ['another alternative without them', Pay, CARD, { kind: 'bank' }, { kind: 'bank' }],
   [
     'an alternative of a newer version',
     Pay,
@@ -283,8 +284,9 @@ it('does not let them pass to another alternative', async () => {
   await expect(orders().set('switched', { ...read, pay: { ...read.pay, kind: 'bank' } })).rejects.toThrow(
     '/pay/last4',
   );
-  await orders().set('switched', { ...read, pay: { kind: 'bank' } });
-  expect(await readStored('switched')).toEqual({ ...STORED, pay: { kind: 'bank' } });
+  await expect(orders().set('switched', { ...read, pay: { kind: 'bank' } })).rejects.toThrow('/pay/last4');
+  await orders().patch('switched', [{ op: 'replace', path: '/pay/kind', value: 'bank' }]);
+  expect(await readStored('switched')).toEqual({ ...STORED, pay: { kind: 'bank', last4: '4242' } });
 });
 
 describe('after a newer version has changed them', () => {
@@ -312,17 +314,50 @@ it('says how to replace an element that has them', async () => {
   const read = await storeAndRead('replaced');
   const lines = read.lines.slice(1);
   const replace = () => orders().set('replaced', { ...read, lines: [...lines, { sku: 'new' }] });
-  await expect(replace()).rejects.toThrow('remove it in one write and add the new one in another');
+  await expect(replace()).rejects.toThrow('in a write of its own');
   await orders().set('replaced', { ...read, lines });
   await replace();
+});
+
+it('removes an element and adds an object that has nothing in common with it', async () => {
+  const read = await storeAndRead('unrelated');
+  const byName = { ...read.byName, bob: { at: new Date(0) } };
+  await orders().set('unrelated', { ...read, lines: read.lines.slice(1), address: { city: 'Chur' }, byName });
+  expect(await readStored('unrelated')).toMatchObject({
+    lines: STORED.lines.slice(1),
+    address: { city: 'Chur', floor: 3 },
+  });
+});
+
+it.for<[string, (key: string, read: Order) => Promise<unknown>]>([
+  [
+    'a patch',
+    (key, { address }) => orders().patch(key, [{ op: 'replace', path: '/address', value: { ...address } }]),
+  ],
+  ['a merge patch', (key, { lines }) => db.keyspace('default').update(key, { lines })],
+  [
+    'a parameter',
+    (key, { lines }) => db.query('UPDATE default SET lines = $1 WHERE _key = $2', [lines, key]),
+  ],
+  ['a part of a plain value', (key, read) => db.keyspace('default').set(key, { wrapped: read })],
+])('refuses an object that would lose them as %s', async ([key, write]) => {
+  const read = await storeAndRead(key);
+  await expect(async () => write(key, read)).rejects.toThrow(/HF_BAD_REQUEST.*\/(floor|tax|cents)\b/);
+  expect(await readStored(key)).toEqual(STORED);
+  await write(key, structuredClone(read));
 });
 
 it('carries them to another keyspace only through the same model', async () => {
   const read = await storeAndRead('copied');
   const { name } = await db.keyspaces.create('archive');
   await db.keyspace(name, model(Order)).set('same', read);
-  await db.keyspace(name, model(Order.extend({}))).set('other', read);
-  await db.keyspace(name).set('plain', read);
+  for (const [key, rows] of Object.entries({
+    other: db.keyspace(name, model(Order.extend({}))),
+    plain: db.keyspace(name),
+  })) {
+    await expect(rows.set(key, { ...read })).rejects.toThrow('/cents');
+    await rows.set(key, structuredClone(read));
+  }
   expect((await db.keyspace(name).get('same'))?.value).toEqual(STORED);
   const copies = [await db.keyspace(name).get('other'), await db.keyspace(name).get('plain')];
   await db.queue('copies', { codec: model(Order) }).enqueue(read);

@@ -44,6 +44,7 @@ import type {
 } from './options.ts';
 import { type Watch, watchStream, type WatchStreamOptions } from './watch-stream.ts';
 import { encodeCondition, encodePatch } from './patch.ts';
+import { refuseCarriers } from './unknown-members.ts';
 import type { Row } from './scan.ts';
 import { fillValue, readValue } from './unreadable-value.ts';
 
@@ -99,8 +100,12 @@ export class KeyOperationMapper<T> {
     const codec = this.#codec;
     const put = keepsMembers ? codec[TO_PUT]?.(value) : undefined;
     if (put !== undefined) return put;
-    const carrier = isPlainJson(codec) ? encodeCarrier(codec, value, this.keyspace, keepsMembers) : undefined;
-    return carrier ?? { value: encodeValue(codec, value), isPatch: false };
+    if (!isPlainJson(codec)) return { value: encodeValue(codec, value), isPatch: false };
+    const carrier = encodeCarrier(codec, value, this.keyspace, keepsMembers);
+    if (carrier !== undefined) return carrier;
+    const encoded = codec.encode(value);
+    refuseCarriers(value, encoded);
+    return { value: encoded, isPatch: false };
   }
 
   /** The encoded value, for a check. */

@@ -19,6 +19,7 @@ import {
   isPlainObject,
   listAdditions,
   type Members,
+  NO_KEYSPACE,
   type Source,
   toPointer,
 } from './unknown-members.ts';
@@ -50,8 +51,6 @@ interface Put {
 export const TO_JSON_PATCH = Symbol('toJsonPatch');
 /** Encodes the value of a put. Unless its model knows every possible member, the result is a JSON Patch that assigns it. */
 export const TO_PUT = Symbol('toPut');
-/** Not a valid name. */
-const NO_KEYSPACE = '/';
 /** Most unknown members that a write tests one by one. */
 const TRIED_MEMBERS_MAX = 100;
 const ASSIGNMENT_START = utf8('[{"op":"assign","path":"","value":');

@@ -6,6 +6,7 @@ import type { RequestedStep } from '@holdfast/transport';
 import { badRequest, toPatchFlags } from '@holdfast/wire';
 import type { FieldCondition, PatchStepOptions } from './options.ts';
 import { encodeParameters } from './query/parameters.ts';
+import { refuseCarriers } from './unknown-members.ts';
 
 /**
  * A merge patch (RFC 7396) for documents of the type `T`. Objects are merged, `null` removes an optional member, and every other
@@ -73,6 +74,7 @@ export function encodePatch(
   // RFC 7396 would replace the whole document, which a caller who passes null or an array by mistake does not expect.
   if (!isJsonPatch && !text.startsWith('{'))
     throw badRequest('the changes of an update must be an object: use set to replace a document');
+  refuseCarriers(patch, text);
   const value = utf8(text);
   const patchFlags = toPatchFlags({ isJsonPatch, create, returning, hasTtl: (ttlMs ?? lease) !== undefined });
   checkPatch(value, patchFlags);

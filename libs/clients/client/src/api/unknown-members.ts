@@ -3,6 +3,7 @@
  * that one can also move, each object that had some carries them under a symbol, which a spread copies and JSON omits, and a write puts
  * them back (ADR 0159).
  */
+import { decodeUtf8 } from '@holdfast/io';
 import { badRequest } from '@holdfast/wire';
 import type { Codec } from './codec.ts';
 import type { ModelSchema } from './zod-schema.ts';
@@ -50,6 +51,10 @@ interface Origin {
 const ORIGIN = Symbol('holdfast.unknownMembers');
 /** A value has only an empty token, so that a log of it does not show what its model hides. */
 const ORIGINS = new WeakMap<object, Origin>();
+/** Not a valid name. */
+export const NO_KEYSPACE = '/';
+/** Until a model has dropped a member, no plain value needs to be searched for one. */
+let hasCarriers = false;
 
 /**
  * Adds to the result of a model what that has dropped of the stored document.
@@ -92,6 +97,7 @@ export function carryUnknown<T>(read: T, source: Source, isAlwaysMarked: boolean
       : Object.entries(document).filter(([name]) => !Object.hasOwn(own, name));
     if (Array.isArray(own) ? isShort : isOutermost || members.length > 0) {
       const token = {};
+      hasCarriers ||= members.length > 0;
       ORIGINS.set(token, { source, members: Object.fromEntries(members), pointer, indexes });
       Reflect.set(copy, ORIGIN, token);
     }
@@ -110,9 +116,10 @@ export function findSource(value: unknown, keyspace: string): Source | undefined
  * The members that the objects of a value carry, and the reads from which those come. They reach another keyspace only through the model
  * that has read them, because a model can also serve to hide fields from a copy.
  *
+ * @param keyspace empty for a value that is no row, such as a message, which gets none
  * @param json the JSON form of the value, whose objects are the targets
  * @param start the pointer to the value in its document
- * @throws HoldfastError `HF_BAD_REQUEST` if such a read has left out elements of an array
+ * @throws HoldfastError `HF_BAD_REQUEST` if they cannot reach the keyspace, or if such a read has left out elements of an array
  */
 export function listAdditions(
   value: unknown,
@@ -142,6 +149,13 @@ export function listAdditions(
             hasMoved: from !== pointer,
             indexes,
           });
+    } else if (keyspace !== '') {
+      const lost = Object.keys(members).find((name) => !Object.hasOwn(target, name));
+      if (lost !== undefined)
+        throw badRequest(
+          `the value would lose ${toPointer(from ?? '', lost)}, a stored member that the model which has read it does not know: ` +
+            'write it with set or update of that model, or pass its structuredClone to drop such members',
+        );
     }
     for (const name of Object.keys(own))
       if (isContainer(own[name]) && Object.hasOwn(target, name))
@@ -149,6 +163,23 @@ export function listAdditions(
   };
   if (someContainer(value, json, (own) => ORIGIN in own)) visit(value, json, [], start);
   return { additions, sources };
+}
+
+/**
+ * Checks a value that is sent without a model, such as a parameter or a patch. Putting its members back could replace newer ones, or
+ * publish them in another keyspace.
+ *
+ * @param json its JSON text
+ * @throws HoldfastError `HF_BAD_REQUEST` if one of its objects carries unknown members
+ */
+export function refuseCarriers(value: unknown, json: string | Uint8Array): void {
+  if (!hasCarriers || !isContainer(value)) return;
+  listAdditions(
+    value,
+    JSON.parse(typeof json === 'string' ? json : (decodeUtf8(json) ?? '')),
+    '',
+    NO_KEYSPACE,
+  );
 }
 
 /** Of the additions that their targets have got. */

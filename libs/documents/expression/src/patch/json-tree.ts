@@ -9,7 +9,15 @@ import {
   knowsAll,
   selectAlternatives,
 } from './alternatives.ts';
-import { isCarried, listElements, listMembers, type Members, type Part, readScalar } from './json-part.ts';
+import {
+  isCarried,
+  listElements,
+  listMembers,
+  type Members,
+  type Part,
+  readName,
+  readScalar,
+} from './json-part.ts';
 import { PatchError } from './patch-error.ts';
 
 const POINTER_LENGTH_MAX = 200;
@@ -160,8 +168,15 @@ export function refuse(tree: Tree, member?: Part): PatchError {
     'inapplicable',
     `the write could erase or misplace /${steps.join('/').slice(0, POINTER_LENGTH_MAX)}, which its model does not know. ` +
       'Read the value again and change the objects that were read, or use a patch. ' +
-      'To replace a row or an object, remove it in one write and add the new one in another',
+      'Remove a row or an object with such a member in a write of its own, before you add or change others',
   );
+}
+
+/** The names on the path to a value, with `*` for every index. */
+export function findPlace({ parent, index, part: { json, name, start } }: Tree): string {
+  if (parent === undefined) return '';
+  const step = index === undefined ? readName(json, name, json.lastIndexOf(Char.quote, start - 1) + 1) : '*';
+  return `${findPlace(parent)}/${step}`;
 }
 
 function nameOf({ json, name, start }: Part): string {

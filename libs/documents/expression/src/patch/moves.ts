@@ -2,7 +2,7 @@
 import { Char } from '@holdfast/json';
 import type { WorkBudget } from '../value/work-budget.ts';
 import { enterAlternatives } from './alternatives.ts';
-import { outline, outlineHidden, refuse, type Tree } from './json-tree.ts';
+import { findPlace, outline, outlineHidden, refuse, type Tree } from './json-tree.ts';
 
 export interface Changes {
   /** The objects without a counterpart in the other value. */
@@ -69,13 +69,25 @@ export function checkMoves(stored: readonly Tree[], changes: Changes, budget: Wo
   checkRemovals(changes, budget);
 }
 
-/** A removal is certain if no written object can be the removed one. Those in its own place or around it are not. */
+/**
+ * A removal is certain if no written object can be the removed one. One can if it is in the same place, as another alternative of a union
+ * is, or has a member of the same name. Those around the removed one cannot.
+ */
 function checkRemovals({ removed, added, replaced }: Changes, budget: WorkBudget): void {
   // A model adds an empty record as a default.
   const isEmptyRecord = ({ children, known }: Tree): boolean =>
     children.size === 0 && known.every(({ others }) => typeof others === 'object');
   const candidates = new Set([...added].filter((object) => !isEmptyRecord(object)));
   for (const [value, old] of replaced) if (hasOwnChange(value, old, budget)) candidates.add(value);
+  // Nothing tells an opaque value or an empty object from another one, so those have the empty trait.
+  const listTraits = (tree: Tree): readonly string[] =>
+    tree.children.size === 0
+      ? ['']
+      : [`@${findPlace(tree)}`, ...Array.from(tree.children.keys(), (name) => `.${name}`)];
+  const byTrait = new Map<string, Tree[]>();
+  for (const candidate of removed.size === 0 ? [] : candidates)
+    for (const trait of listTraits(candidate))
+      if (byTrait.get(trait)?.push(candidate) === undefined) byTrait.set(trait, [candidate]);
   const successors = new Map([...replaced].map(([value, old]) => [old, value]));
   const written = new Set([...added].flatMap(({ children }) => [...children.keys()]));
   for (const object of removed) {
@@ -85,10 +97,14 @@ function checkRemovals({ removed, added, replaced }: Changes, budget: WorkBudget
     );
     const [member = doubtful?.[1].part] = object.hidden.values();
     if (member === undefined) continue;
-    let others = candidates.size;
-    for (let at: Tree | undefined = object; at !== undefined; at = at.parent)
-      if (candidates.has(successors.get(at) ?? at)) others--;
-    if (others > 0) throw refuse(object, member);
+    const around = new Set<Tree | undefined>();
+    for (let at = object.parent; at !== undefined; at = at.parent) around.add(successors.get(at));
+    const similar =
+      object.children.size === 0
+        ? [candidates]
+        : ['', ...listTraits(object)].map((trait) => byTrait.get(trait) ?? []);
+    for (const group of similar)
+      for (const other of group) if (!around.has(other)) throw refuse(object, member);
   }
 }
 

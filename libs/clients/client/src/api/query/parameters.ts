@@ -3,6 +3,7 @@ import { stringifyExactJson } from '@holdfast/json';
 import type { ParameterType, StatementParameters } from '@holdfast/query';
 import { describe } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
+import { refuseCarriers } from '../unknown-members.ts';
 import { containsStatement } from './sql-template.ts';
 
 /** By the tags of the classes, which also identify a value of another realm or of a polyfill. */
@@ -14,9 +15,10 @@ const TYPES: Readonly<Partial<Record<string, ParameterType>>> = {
   '[object Temporal.Duration]': 'duration',
 };
 
-/** @throws HoldfastError `HF_BAD_REQUEST` for a value without a JSON form */
+/** @throws HoldfastError `HF_BAD_REQUEST` for a value without a JSON form, or with unknown members */
 export function encodeParameters(values: readonly unknown[]): StatementParameters {
   const parameters = values.map(encodeParameter);
+  for (const [at, value] of values.entries()) refuseCarriers(value, parameters[at]);
   const parameterTypes = values.map(findType);
   return parameterTypes.some((type) => type !== 'json') ? { parameters, parameterTypes } : { parameters };
 }

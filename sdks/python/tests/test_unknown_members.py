@@ -2,6 +2,7 @@
 
 import copy
 import dataclasses
+import json
 import pickle
 import secrets
 from collections.abc import Callable, Iterator
@@ -14,6 +15,8 @@ from support import PATIENCE_MS
 from typing_extensions import TypedDict
 
 from holdfast_kv import AsyncClient, Client, HoldfastError, Keyspace, Transaction
+from holdfast_kv._codecs import to_codec
+from holdfast_kv._held import _held
 
 
 class Line(BaseModel, frozen=True):
@@ -157,8 +160,15 @@ def test_what_the_model_knows_is_removed(plain: Keyspace[Any]) -> None:
 def test_they_reach_another_keyspace_only_through_the_same_model(db: Client, plain: Keyspace[Any]) -> None:
     other = db.keyspace(db.keyspaces.create(f"{plain.name}_copy").name)
     order = read(plain.with_model(Order))
-    other.set("k", order)
-    assert read(other) == order.model_dump(mode="json", by_alias=True)
+
+    class Archived(Order):
+        pass
+
+    with pytest.raises(HoldfastError, match="would lose /cents"):
+        other.set("k", order)
+    with pytest.raises(HoldfastError, match="would lose /lines"):
+        other.with_model(Archived).set("k", Archived.model_construct(**dict(order)))
+    other.set("k", order.model_dump(mode="json", by_alias=True))
     other.delete("k")
     other.with_model(Order).set("k", order)
     assert read(other) == STORED
@@ -198,9 +208,8 @@ HELD = {"kind": "card", "holder": "Ada"}
     ("model", "stored", "written", "result"),
     [
         (Card | Transfer, HELD, Card(kind="card"), HELD),
-        (Card | Transfer, HELD | {"x": 1}, Transfer(), {"kind": "transfer", "holder": None}),
+        (Card | Transfer, {"kind": "card"}, Transfer(), {"kind": "transfer", "holder": None}),
         (list[Card | Transfer], [HELD], [Card(kind="card")], [HELD]),
-        (Cash | Line, {"cents": 1, "x": 1}, Line(sku="a"), {"sku": "a"}),
         (Cash | Line, {"cents": 1, "x": 1}, Cash(2), {"cents": 2, "x": 1}),
         (Card | dict[str, str], {"x": "1"}, {"y": "1"}, {"y": "1"}),
     ],
@@ -213,11 +222,15 @@ def test_they_belong_to_an_alternative(
     assert read(plain) == result
 
 
-def test_a_write_is_refused_if_the_alternative_is_in_doubt(plain: Keyspace[Any]) -> None:
-    model: Any = Card | dict[str, str]
+@pytest.mark.parametrize(
+    ("model", "written"), [(Card | dict[str, str], Card(kind="card")), (Card | Bank, Bank(kind="bank"))]
+)
+def test_a_write_is_refused_if_the_alternative_may_change(
+    plain: Keyspace[Any], model: Any, written: Any
+) -> None:
     plain.set("k", HELD)
     with pytest.raises(HoldfastError, match="/holder"):
-        plain.with_model(model).set("k", Card(kind="card"))
+        plain.with_model(model).set("k", written)
     assert read(plain) == HELD
 
 
@@ -250,6 +263,52 @@ def test_dataclasses_and_typed_dicts_keep_them(plain: Keyspace[Any], model: Any)
     assert read(plain) == STORED | {"stock": 1}
     orders.set("k", model(**vars(order)))
     assert read(plain) == STORED | {"stock": 1}
+
+
+@dataclasses.dataclass(slots=True)
+class SlottedOrder:
+    stock: int
+
+
+class Stock(TypedDict):
+    stock: int
+
+
+@pytest.mark.parametrize("model", [SlottedOrder, Stock])
+def test_a_value_without_attributes_takes_them_to_another_key(plain: Keyspace[Any], model: Any) -> None:
+    orders = plain.with_model(model)
+    order = read(orders)
+    plain.set_many({f"row/{n}": STORED for n in range(300)})
+    for _ in orders.scan():
+        pass
+    orders.set("moved", order)
+    item = plain.get("moved")
+    assert item is not None
+    assert item.value == STORED
+
+
+def test_values_without_attributes_are_released() -> None:
+    codec: Any = to_codec(PlainOrder)
+    for _ in range(2000):
+        codec.read(json.dumps(STORED).encode())
+    assert len(_held) < 200
+
+
+@pytest.mark.parametrize(("model", "field"), [(Order, "lines"), (PlainOrder, "lines"), (DictOrder, "pay")])
+def test_an_object_is_refused_where_it_would_lose_them(
+    db: Client, plain: Keyspace[Any], model: Any, field: str
+) -> None:
+    part = getattr(read(plain.with_model(model)), field)
+    writes: list[Callable[[], object]] = [
+        lambda: plain.with_model(model).patch("k", [{"op": "replace", "path": f"/{field}", "value": part}]),
+        lambda: plain.update("k", {field: part}),
+        lambda: plain.set("k", {field: part}),
+        lambda: db.execute(f"UPDATE {plain.name} SET {field} = $1 WHERE _key = 'k'", [part]),
+    ]
+    for write in writes:
+        with pytest.raises(HoldfastError, match=f"would lose /{field}/"):
+            write()
+    assert read(plain) == STORED
 
 
 class Renamed(BaseModel):

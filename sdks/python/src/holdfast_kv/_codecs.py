@@ -14,7 +14,14 @@ from ._errors import bad_request, stored_value_error
 from ._known_members import describe_write
 from ._model_fields import check_model, find_difference
 from ._models import check_instance, dump, load
-from ._unknown_members import Addition, carry_unknown, describe_carried, is_carrier, list_additions
+from ._unknown_members import (
+    Addition,
+    carry_unknown,
+    describe_carried,
+    is_carrier,
+    list_additions,
+    refuse_carriers,
+)
 
 T = TypeVar("T")
 
@@ -81,11 +88,14 @@ def _parse_float(text: str) -> float:
     return number if is_exact else LongFloat(text)
 
 
-def encode_json(value: Any) -> bytes:
-    """Encodes a value, or raises `HF_BAD_REQUEST` if JSON cannot represent it, as with NaN or a set."""
+def encode_json(value: Any, is_stored: bool = False) -> bytes:
+    """Encodes a value, or raises `HF_BAD_REQUEST` if JSON cannot represent it, as with NaN or a set.
+
+    With `is_stored`, it also refuses an object that would lose its unknown members.
+    """
     try:
         long_floats: list[LongFloat] = []
-        plain = _to_plain(value, long_floats)
+        plain = _to_plain(value, long_floats, is_stored)
         return (_dumps_digits(plain) if long_floats else _dumps(plain)).encode()
     except (TypeError, ValueError, OverflowError, RecursionError) as error:
         raise bad_request(f"the value cannot be written as JSON: {error}") from error
@@ -104,16 +114,18 @@ def _dumps_digits(value: Any) -> str:
     return repr(value) if isinstance(value, LongFloat) else _dumps(value)
 
 
-def _to_plain(value: Any, long_floats: list[LongFloat]) -> Any:
+def _to_plain(value: Any, long_floats: list[LongFloat], is_stored: bool) -> Any:
     """Returns a value of JSON's types, and collects its numbers that `json.dumps` would round."""
     if isinstance(value, dict):
         for name in value:
             # json.dumps would turn {1: "a"} into {"1": "a"}, which is read back as another value.
             if not isinstance(name, str):
                 raise TypeError(f"the key {name!r} of a dict is not a string; pass its str()")
-        return {name: _to_plain(member, long_floats) for name, member in value.items()}
+        if is_stored:
+            refuse_carriers(value, value)
+        return {name: _to_plain(member, long_floats, is_stored) for name, member in value.items()}
     if isinstance(value, list | tuple):
-        return [_to_plain(element, long_floats) for element in value]
+        return [_to_plain(element, long_floats, is_stored) for element in value]
     if isinstance(value, Decimal):
         value = LongFloat(str(value))
     if isinstance(value, LongFloat):
@@ -124,7 +136,10 @@ def _to_plain(value: Any, long_floats: list[LongFloat]) -> Any:
         raise ValueError(f"{value} is not a number of JSON; pass None or a str")
     if value is None or isinstance(value, str | int | float):
         return value
-    return _to_plain(dump(value), long_floats)
+    dumped = dump(value)
+    if is_stored:
+        refuse_carriers(value, dumped)
+    return _to_plain(dumped, long_floats, is_stored)
 
 
 def decode_json(data: bytes, keeps_digits: bool = False) -> Any:
@@ -141,9 +156,9 @@ def decode_json(data: bytes, keeps_digits: bool = False) -> Any:
     return json.loads(data, parse_float=finite, parse_constant=finite)
 
 
-def snapshot(value: Any) -> Any:
+def snapshot(value: Any, is_stored: bool = False) -> Any:
     """A copy to send later, because the caller can change the value meanwhile."""
-    return decode_json(encode_json(value), keeps_digits=True)
+    return decode_json(encode_json(value, is_stored), keeps_digits=True)
 
 
 def parse_response(content: bytes | str, keeps_digits: bool = False) -> Any:
@@ -191,8 +206,10 @@ def encode_put[T](codec: Codec[T], value: T, keyspace: str, options: dict[str, A
 def _encode_known[T](codec: Codec[T], value: T, keyspace: str) -> tuple[bytes, dict[str, Any]]:
     """The value with the unknown members that it carries, and the further members of its assignment."""
     try:
+        if codec is JSON and not is_carrier(value, keyspace):
+            return encode_json(value, is_stored=bool(keyspace)), {}
         data = codec.encode(value)
-        if not (isinstance(codec, ModelCodec) or (codec is JSON and is_carrier(value, keyspace))):
+        if not (isinstance(codec, ModelCodec) or codec is JSON):
             return data, {}
         model = codec.model if isinstance(codec, ModelCodec) else type(value)
         document = decode_json(data, keeps_digits=True)

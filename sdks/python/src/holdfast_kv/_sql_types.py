@@ -18,7 +18,7 @@ def encode_parameters(parameters: Sequence[Any]) -> dict[str, Any]:
     if not isinstance(parameters, list | tuple):
         raise bad_request("the parameters must be a list or a tuple")
     types = [_find_type(parameter) for parameter in parameters]
-    return {"parameters": snapshot(parameters)} | (
+    return {"parameters": snapshot(parameters, is_stored=True)} | (
         {"parameter_types": types} if set(types) - {"json"} else {}
     )
 

@@ -10,6 +10,8 @@ from collections.abc import Iterator, Mapping, Set
 from contextlib import suppress
 from typing import Any, NamedTuple
 
+from ._errors import bad_request
+from ._held import find_note, hold
 from ._model_code import omits_invalid
 from ._model_fields import list_fields, list_parts
 from ._models import is_pydantic
@@ -77,13 +79,45 @@ def carry_unknown(stored: Any, read: Any, keyspace: str | None, model: Any) -> N
             if isinstance(own, Mapping) and any(map(omits_invalid, kinds)):
                 shortened = _to_pointer(path)
     if found or shortened is not None:
-        others = tuple((own, origin) for own, origin in found if not _attach(own, origin) and origin.members)
+        others = tuple(
+            (own, origin)
+            for own, origin in found
+            if not _attach(own, origin) and origin.members and own is not read
+        )
         _attach(read, (_get_origin(read) or blank)._replace(others=others, shortened=shortened))
 
 
 def is_carrier(value: Any, keyspace: str) -> bool:
     """Whether a model has read the value, or the one of which it is a copy, with unknown members."""
-    return (origin := _get_origin(value)) is not None and origin.keyspace == keyspace
+    # A dict does not tell which model that was.
+    return (
+        not isinstance(value, dict)
+        and (origin := _get_origin(value)) is not None
+        and origin.keyspace == keyspace
+    )
+
+
+def refuse_carriers(value: Any, document: Any) -> None:
+    """Raises `HF_BAD_REQUEST` if an object that is sent without its model carries unknown members.
+
+    Putting them back could replace newer ones, or publish them in another keyspace. Parts that `document`
+    shares with the value are left to the caller.
+    """
+    _refuse_loss(_get_origin(value), document)
+    for own, target, *_ in _list_parts(value, document, ()):
+        _refuse_loss(_get_origin(own), target)
+
+
+def _refuse_loss(origin: _Origin | None, target: Any) -> None:
+    if origin is None or not isinstance(target, dict):
+        return
+    for name in origin.members:
+        if name not in target:
+            raise bad_request(
+                f"the value would lose {_to_pointer((*origin.path, name))}, a stored member that the model "
+                "which has read it does not know: write it with set or update of that model, or pass a new "
+                "dict, such as its model_dump(), to drop such members"
+            )
 
 
 def list_additions(value: Any, document: Any, keyspace: str, model: Any) -> list[Addition]:
@@ -91,7 +125,8 @@ def list_additions(value: Any, document: Any, keyspace: str, model: Any) -> list
 
     They reach another keyspace only through the model that has read them, because a model can also serve to
     hide fields from a copy. `model` is None for a keyspace without one. Raises `ValueError` if the read has
-    left out elements.
+    left out elements, and `HF_BAD_REQUEST` if they cannot reach the keyspace. That is empty for a value which
+    is no row.
     """
     root = _get_origin(value)
     others = {id(own): origin for own, origin in (root.others if root else ())}
@@ -99,6 +134,8 @@ def list_additions(value: Any, document: Any, keyspace: str, model: Any) -> list
     for own, target, path, _ in _list_parts(value, document, ()):
         origin = _get_origin(own) or others.get(id(own))
         if origin is None or not (origin.keyspace == keyspace or origin.model == _name_model(model)):
+            if keyspace:
+                _refuse_loss(origin, target)
             continue
         if origin.shortened is not None:
             raise ValueError(
@@ -137,6 +174,7 @@ def _name_model(model: Any) -> str:
 
 
 def _attach(own: Any, origin: _Origin) -> bool:
+    """Returns whether the copies of the object have the origin too."""
     if is_pydantic(type(own)):
         names = _FieldsSet(own.__pydantic_fields_set__)
         names.origin = origin
@@ -145,12 +183,16 @@ def _attach(own: Any, origin: _Origin) -> bool:
         attributes = _Attributes(vars(own))
         attributes.origin = origin
         object.__setattr__(own, "__dict__", attributes)
-    return _get_origin(own) is origin
+    else:
+        if isinstance(own, dict) or dataclasses.is_dataclass(own):
+            hold(own, origin)
+        return False
+    return True
 
 
 def _get_origin(own: Any) -> _Origin | None:
     holder = own.__pydantic_fields_set__ if is_pydantic(type(own)) else getattr(own, "__dict__", None)
-    return holder.origin if isinstance(holder, _FieldsSet | _Attributes) else None
+    return holder.origin if isinstance(holder, _FieldsSet | _Attributes) else find_note(own)
 
 
 def _list_parts(value: Any, json: Any, path: Path) -> Iterator[tuple[Any, Any, Path, Set[str]]]:

@@ -38,7 +38,7 @@ type Patch = tuple[Literal["merge", "patch"], bytes]
 
 def encode_update(codec: Codec[Any], members: dict[str, Any], creates: bool | None) -> Patch:
     if not isinstance(codec, ModelCodec):
-        return "merge", encode_json(members)
+        return "merge", encode_json(members, is_stored=True)
     try:
         if has_code_around(codec.model):
             raise ValueError("the model checks or converts the value as a whole; use set")
@@ -70,7 +70,7 @@ def encode_patch(codec: Codec[Any], operations: Sequence[Mapping[str, Any]]) -> 
         removed = {"remove": "path", "move": "from"}.get(str(operation.get("op")))
         if removed and _is_generated(choices, str(operation.get(removed, "")).split("/")[1:]):
             raise bad_request(f"without {operation[removed]}, each read would generate its default again")
-    return "patch", encode_json(operations)
+    return "patch", encode_json(operations, is_stored=True)
 
 
 def _is_generated(kinds: Sequence[Any], steps: list[str]) -> bool:

@@ -223,7 +223,12 @@ def test_they_belong_to_an_alternative(
 
 
 @pytest.mark.parametrize(
-    ("model", "written"), [(Card | dict[str, str], Card(kind="card")), (Card | Bank, Bank(kind="bank"))]
+    ("model", "written"),
+    [
+        (Card | dict[str, str], Card(kind="card")),
+        (Card | Bank, Bank(kind="bank")),
+        (Card | Transfer, Transfer()),
+    ],
 )
 def test_a_write_is_refused_if_the_alternative_may_change(
     plain: Keyspace[Any], model: Any, written: Any

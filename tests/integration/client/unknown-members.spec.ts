@@ -238,6 +238,7 @@ it.for<[string, z.ZodType, stored: unknown, written: unknown, result: unknown]>(
   ],
   ['the same alternative', Pay, HELD, { kind: 'card', n: 2 }, { ...HELD, n: 2 }],
   ['another alternative', Pay, HELD, { kind: 'bank' }, HELD],
+  ['another alternative that has their name', Pay, HELD, { kind: 'bank', holder: '' }, HELD],
   ['another alternative without them', Pay, CARD, { kind: 'bank' }, { kind: 'bank' }],
   [
     'an alternative of a newer version',

@@ -48,7 +48,8 @@ export function* keepUnknownMembers(
   const carriedNames = listCarriedNames(carried);
   let hasDoubts = false;
   const isHidden: IsHidden = (name, { members, fitting, isRoot }, knowing) => {
-    const next = isRoot ? given?.get(name) : undefined;
+    // A member of the value is known at the top level, except to another alternative of a union.
+    const next = isRoot && known.anyOf === undefined ? given?.get(name) : undefined;
     if (next !== undefined) return isCarried(next);
     if (knowing === 0 || fitting.some((one) => isShadowed(one, name, members))) return true;
     hasDoubts ||= knowing < fitting.length;

@@ -18,6 +18,7 @@ from ._generate_commands import add_generate_commands
 from ._generated.results import Migration
 from ._results import MigrationEvent
 from ._sync.client import Client
+from ._terminal import escape_terminal
 
 _PROGRESS_SECONDS = 5
 _UNITS_MS = {"ms": 1, "s": 1000, "m": 60_000, "h": 3_600_000, "d": 86_400_000}
@@ -208,4 +209,5 @@ class _EventPrinter:
 
 
 if __name__ == "__main__":
+    sys.stdout, sys.stderr = escape_terminal(sys.stdout), escape_terminal(sys.stderr)
     sys.exit(main())

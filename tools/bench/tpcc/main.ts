@@ -22,6 +22,7 @@ const USAGE = `npm run bench -- tpcc [options]
 ${STORE_USAGE}`;
 
 const WARM_UP_CALLERS = 8;
+const WARM_UP_TURNS = 5;
 /** PostgreSQL compiles nothing, and only has to open its connections. */
 const POSTGRES_WARM_UP_SECONDS = 0.5;
 const PROFILE_SECONDS = 5;
@@ -82,9 +83,10 @@ async function runMix(sides: readonly Side[]): Promise<string[]> {
     if (store.kind === 'holdfast' && values.split)
       for (const name of LARGE_TABLES) await store.db.cluster.split(name, toKey('', WAREHOUSES / 2 + 1));
   }
-  for (const { store, database } of sides) {
+  // In turns, because a store that is idle for long loses compiled code.
+  for (const { store, database } of Array.from({ length: WARM_UP_TURNS }, () => sides).flat()) {
     const seconds = store.kind === 'postgres' ? POSTGRES_WARM_UP_SECONDS : Number(values['warm-up']);
-    await callRepeatedly(new Terminal(database).call, WARM_UP_CALLERS, seconds);
+    await callRepeatedly(new Terminal(database).call, WARM_UP_CALLERS, seconds / WARM_UP_TURNS);
   }
   const callerCounts = values.callers.split(',').map(Number);
   for (const callers of callerCounts) await measureMix(sides, callers);

@@ -27,7 +27,8 @@ import {
   QueryRequestError,
 } from './bindings.ts';
 import { ExpressionBinder } from './expression-binder.ts';
-import { findFieldError, type KeyspaceSchema, toFieldTypes } from './schema-catalog.ts';
+import { findFieldError } from './given-values.ts';
+import { type KeyspaceSchema, toFieldTypes } from './schema-catalog.ts';
 
 /** A condition on fields together with its parameters, in bytes. */
 export const FIELD_CONDITION_BYTES_MAX = 64 * 1024;

@@ -6,8 +6,9 @@ import { ALL_ELEMENTS, type Expression, JsonText, type Step, type Value } from '
 import { formatPath } from '@holdfast/index';
 import { nearestName } from '@holdfast/io';
 import type { Syntax } from '../language/ast.ts';
+import { QueryError } from '../language/query-error.ts';
 import type { Bindings, FieldName, GivenValue, NamedField } from './bindings.ts';
-import type { KeyspaceSchema } from './schema-catalog.ts';
+import type { KeyspaceSchema, SchemaLookup } from './schema-catalog.ts';
 
 /** The work for one statement, beyond which its further constants are not checked. A value counts 1, and a question to the schema more. */
 const WORK_MAX = 2 ** 17;
@@ -82,7 +83,7 @@ interface Answers {
 }
 
 /** Checks the fields and the given values of one call. */
-export class FieldChecker {
+class FieldChecker {
   readonly #parameters: Bindings['parameters'];
   #parsed: Map<JsonText, unknown> | undefined;
   #work = 0;
@@ -174,4 +175,23 @@ export function formatField(steps: readonly Step[]): string {
 /** The field in the form that the schema does not restrict. An array is named without its elements. */
 export function formatExplicit(steps: readonly Step[]): string {
   return formatField(['_value', ...(steps.at(-1) === ALL_ELEMENTS ? steps.slice(0, -1) : steps)]);
+}
+
+/**
+ * A misspelled field would be missing in every row, and so give a wrong result without an error. A cached schema can be that of a
+ * keyspace that has since been replaced, so only the error for the latest one counts.
+ */
+export function findFieldError(
+  text: string,
+  fields: readonly NamedField[],
+  schemaOf: SchemaLookup,
+  parameters: Bindings['parameters'],
+): QueryError | undefined {
+  const checker = new FieldChecker(parameters);
+  for (const field of fields) {
+    const { keyspace, at } = field;
+    const problem = checker.findProblem(field, schemaOf(keyspace));
+    if (problem !== undefined) return new QueryError(text, at, `the schema of ${keyspace} ${problem}`);
+  }
+  return undefined;
 }

@@ -1,8 +1,6 @@
 import type { ExpressionType, Step } from '@holdfast/expression';
 import type { Operation } from '@holdfast/transport';
-import { QueryError } from '../language/query-error.ts';
-import type { Bindings, FieldTypes, NamedField } from './bindings.ts';
-import { FieldChecker } from './given-values.ts';
+import type { FieldTypes } from './bindings.ts';
 import type { KeySchema } from '@holdfast/schema';
 
 /** What the binder needs of the schema of one keyspace. */
@@ -64,23 +62,4 @@ export function toFieldTypes(schemaOf: SchemaLookup): FieldTypes {
     findKey: (keyspace) => schemaOf(keyspace).key,
     isAccepted: (keyspace) => keyspace !== undefined && schemaOf(keyspace).isForStored === true,
   };
-}
-
-/**
- * A misspelled field would be missing in every row, and so give a wrong result without an error. A cached schema can be that of a
- * keyspace that has since been replaced, so only the error for the latest one counts.
- */
-export function findFieldError(
-  text: string,
-  fields: readonly NamedField[],
-  schemaOf: SchemaLookup,
-  parameters: Bindings['parameters'],
-): QueryError | undefined {
-  const checker = new FieldChecker(parameters);
-  for (const field of fields) {
-    const { keyspace, at } = field;
-    const problem = checker.findProblem(field, schemaOf(keyspace));
-    if (problem !== undefined) return new QueryError(text, at, `the schema of ${keyspace} ${problem}`);
-  }
-  return undefined;
 }

@@ -12,13 +12,13 @@ import {
   toPinnedTypes,
 } from '../bind/bindings.ts';
 import {
-  findFieldError,
   type KeyspaceSchema,
   NO_SCHEMA,
   type SchemaCatalog,
   type SchemaLookup,
   toFieldTypes,
 } from '../bind/schema-catalog.ts';
+import { findFieldError } from '../bind/given-values.ts';
 import { type PlannedStatement, planStatement } from '../change/plan-statement.ts';
 import type { ParsedQuery, QueryBlock } from '../language/ast.ts';
 import { parseQuery } from '../language/parse-query.ts';

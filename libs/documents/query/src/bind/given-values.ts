@@ -83,7 +83,7 @@ interface Answers {
 }
 
 /** Checks the fields and the given values of one call. */
-class FieldChecker {
+export class FieldChecker {
   readonly #parameters: Bindings['parameters'];
   #parsed: Map<JsonText, unknown> | undefined;
   #work = 0;

@@ -436,11 +436,12 @@ describe.each([
       undefined,
     ],
   ])('a write that %s', (key, stored, change, result) => {
-    it.runIf(result)('keeps the members of the objects that were read', async () => {
-      const read = await readBoard(key, stored);
-      await boards().set(key, { ...read, ...change(read) });
-      expect(await readStored(key)).toEqual(result);
-    });
+    if (result)
+      it('keeps the members of the objects that were read', async () => {
+        const read = await readBoard(key, stored);
+        await boards().set(key, { ...read, ...change(read) });
+        expect(await readStored(key)).toEqual(result);
+      });
 
     it('is refused if their place is uncertain', async () => {
       const read = await readBoard(key, stored);

@@ -54,7 +54,11 @@ class Shop extends CountingCluster {
   load(): Promise<void> {
     return this.run(async () => {
       const { db } = this;
-      await db.keyspace('default').setMany(ORDERS.map(({ key, ...order }) => [key, { ...order, note: 'x' }]));
+      // One plan below is a close call, which the sampled statistics decide. So the rows are written as single puts, in their order.
+      await db.keyspace('default').setMany(
+        ORDERS.map(({ key, ...order }) => [key, { ...order, note: 'x' }]),
+        { returnExisted: true },
+      );
       await db.query('CREATE INDEX by_user ON "default" ("user", n DESC)');
       await this.sleep(5000);
     });

@@ -18,6 +18,9 @@ export class DocumentWriter implements Disposable {
   #count = 0;
   /** The header of CSV has the members of all rows, so these are written at the end. */
   readonly #columns = new Set<string>();
+  /** The columns have `_key` and `_value`, as those of `SELECT *` do. */
+  #hasWholeRows = false;
+  #rowsWithoutValue = 0;
   #waiting = '';
   #folder: string | undefined;
 
@@ -30,6 +33,7 @@ export class DocumentWriter implements Disposable {
 
   /** Columns that CSV has in this order, even if no row has them. Call it before {@link add}. */
   declare(columns: readonly string[]): void {
+    this.#hasWholeRows = columns.includes('_key') && columns.includes('_value');
     if (this.#format === 'csv') for (const name of columns) this.#columns.add(name);
   }
 
@@ -38,6 +42,8 @@ export class DocumentWriter implements Disposable {
     // In JSON, a line break can only stand between two tokens.
     const line = json.replaceAll(/[\r\n]\s*/g, '');
     const isFirst = this.#count++ === 0;
+    if (this.#hasWholeRows && !line.includes('"_value":') && line.includes('"_key":'))
+      this.#rowsWithoutValue++;
     if (this.#format === 'ndjson') return this.#write(`${line}\n`);
     if (this.#format === 'json') return this.#write(`${isFirst ? '[' : ','}\n${line}`);
     for (const [name, value] of listMembers(line) ?? []) {
@@ -57,7 +63,13 @@ export class DocumentWriter implements Disposable {
   /** Completes the output after the last row. @returns remarks for the user */
   async end(): Promise<readonly string[]> {
     if (this.#format === 'json') this.#write(this.#count === 0 ? '[]\n' : '\n]\n');
-    if (this.#columns.size === 0) return [];
+    const remarks =
+      this.#rowsWithoutValue === 0
+        ? []
+        : [
+            `The result omits the values that are not JSON (${this.#rowsWithoutValue}), so an import cannot restore their rows. holdfast export writes them.`,
+          ];
+    if (this.#columns.size === 0) return remarks;
     const columns = [...this.#columns];
     const csv = new CsvWriter(columns, this.#isRaw);
     this.#write(csv.formatHeader());
@@ -69,7 +81,7 @@ export class DocumentWriter implements Disposable {
       for await (const line of splitLines(createReadStream(join(this.#folder, 'rows'), 'utf8')))
         writeRow(line);
     for (const line of this.#waiting.split('\n').slice(0, -1)) writeRow(line);
-    return csv.listRemarks();
+    return [...remarks, ...csv.listRemarks(remarks.length > 0)];
   }
 
   [Symbol.dispose](): void {

@@ -90,9 +90,9 @@ it('composes different keys from different fields', async () => {
 });
 
 it('gives each column of CSV one type', async () => {
-  const text = 'id,a,b,__proto__\r\n007,1.10,1,true\r\n2,3,x,\r\n3,x\r\n4,,"",false\r\n';
+  const text = 'id,a,b,__proto__\r\n007,1.10,01,true\r\n2,3,x,\r\n3,x\r\n4,,"",false\r\n';
   expect(await read('csv', text)).toEqual([
-    '2 007 {"id":"007","a":1.10,"b":"1","__proto__":true}',
+    '2 007 {"id":"007","a":1.10,"b":"01","__proto__":true}',
     '3 2 {"id":"2","a":3,"b":"x"}',
     '4 it has 2 fields, and the header has 4',
     '5 4 {"id":"4","b":"","__proto__":false}',
@@ -178,9 +178,9 @@ it('adds a key at its path in JSON, and as a column in CSV', () => {
 });
 
 it('stores a CSV key that looks like a boolean as a string, so that the row can be exported again', async () => {
-  expect(await read('csv', 'id,on\ntrue,true\n7,false\n')).toEqual([
+  expect(await read('csv', 'id,on\ntrue,true\nf,false\n')).toEqual([
     '2 true {"id":"true","on":true}',
-    '3 7 {"id":"7","on":false}',
+    '3 f {"id":"f","on":false}',
   ]);
 });
 
@@ -215,4 +215,12 @@ it.each([1, 65_536])('reads objects of several lines in chunks of %i bytes', asy
   ]);
   await expect(read('json', `${first}\n{\n`)).rejects.toThrow('line 7: the file ends inside the object');
   await expect(read('json', `${first},`)).rejects.toThrow('line 6: there is text between the objects');
+});
+
+it.each(FORMATS)('says that %s lacks the values of SELECT * that are not JSON', async (format) => {
+  using writer = new DocumentWriter(format, () => undefined);
+  writer.declare(['_key', '_value']);
+  writer.add('{"_key":"a","_value":{}}');
+  writer.add('{"_key":"b"}');
+  expect((await writer.end()).at(0)).toMatch(/not JSON \(1\).*holdfast export/);
 });

@@ -28,7 +28,8 @@ export function formatTypeOption(name: string, type: ColumnType): string {
 export class CsvWriter {
   readonly #isRaw: boolean;
   readonly #columns;
-  #hasEscapes = false;
+  /** Those that an import needs for the text of fields. */
+  readonly #options = new Set<string>();
   #hasNull = false;
   #hasMissing = false;
   #emptyRows = 0;
@@ -60,15 +61,10 @@ export class CsvWriter {
       this.#hasMissing ||= json === undefined;
       this.#hasNull ||= json === 'null';
       if (json === undefined || json === 'null') return '';
-      const type = json.startsWith('"')
-        ? 'string'
-        : /^[[{]/.test(json)
-          ? 'json'
-          : /^[tf]/.test(json)
-            ? 'boolean'
-            : 'number';
+      const literal = json === 'true' || json === 'false' ? 'boolean' : 'number';
+      const type = json.startsWith('"') ? 'string' : /^[[{]/.test(json) ? 'json' : literal;
       const text = type === 'string' ? (JSON.parse(json) as string) : json;
-      const isLiteral = type === 'number' || type === 'boolean';
+      const isLiteral = type === literal;
       const cell = {
         text,
         isQuoted:
@@ -84,10 +80,10 @@ export class CsvWriter {
     return `${fields.join() || '""'}\n`;
   }
 
-  /** Sentences about the lines so far: what CSV could not carry, and the options with which an import reads the rest. */
-  listRemarks(): readonly string[] {
+  /** Sentences about the lines so far: what CSV could not carry, and the options with which an import reads the rest. @param hasOtherLosses the caller reports some too */
+  listRemarks(hasOtherLosses = false): readonly string[] {
     const losses = this.#emptyRows > 0 ? [`rows without any value (${this.#emptyRows})`] : [];
-    const options = this.#hasEscapes ? ['--unescape-formulas'] : [];
+    const options = [...this.#options];
     if (this.#hasNull && this.#hasMissing) losses.push('the difference between null and a missing member');
     else if (this.#hasNull) options.push("--null ''");
     const needsPoint = this.#columns.some(
@@ -95,27 +91,24 @@ export class CsvWriter {
     );
     if (needsPoint) options.push('--decimal .');
     for (const { name, types, inference, hasExactTimes } of this.#columns) {
-      const {
-        types: [inferred],
-        doubt,
-      } = inference.conclude(needsPoint ? '.' : undefined);
+      const { types: candidates, doubt } = inference.conclude(needsPoint ? '.' : undefined);
+      const [inferred] = candidates;
       const type = types.has('string') ? 'string' : types.size > 1 ? 'json' : ([...types].at(0) ?? inferred);
       if (name === '' || name.includes('\0')) losses.push(`the column name ${JSON.stringify(name)}`);
       else if (type === 'string' && types.size > 1) losses.push(`the mixed types of ${JSON.stringify(name)}`);
       if (doubt !== undefined || (type !== inferred && !hasExactTimes))
         options.push(formatTypeOption(name, type));
     }
-    return [
-      ...(losses.length > 0 ? [`CSV cannot carry ${losses.join(', or ')}. JSON can.`] : []),
-      ...(options.length > 0
-        ? [`To get the same values back, import the file with ${options.join(' ')}`]
-        : []),
-    ];
+    const remarks = losses.length > 0 ? [`CSV cannot carry ${losses.join(', or ')}. JSON can.`] : [];
+    const what = hasOtherLosses || losses.length > 0 ? 'the rest' : 'the same values';
+    if (options.length > 0) remarks.push(`To get ${what} back, import the file with ${options.join(' ')}`);
+    return remarks;
   }
 
   #format({ text, isQuoted }: Cell): string {
     const isEscaped = !this.#isRaw && FORMULA.test(text) && !PLAIN_NUMBER.test(text);
-    this.#hasEscapes ||= isEscaped;
+    if (isEscaped) this.#options.add('--unescape-formulas');
+    if (this.#columns.length === 1 && /[\r\n]/.test(text)) this.#options.add('--quotes csv');
     const safe = isEscaped ? `'${text}` : text;
     return isQuoted ? `"${safe.replaceAll('"', '""')}"` : safe;
   }

@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { chooseColumns, type CsvOptions, readCsvRecords } from '@holdfast/import';
+import { chooseColumns, type CsvOptions, CsvWriter, readCsvRecords } from '@holdfast/import';
 import { decodeFileChunks } from '@holdfast/io';
 import { createDefinition, Schema } from '@holdfast/schema';
 import * as fc from 'fast-check';
@@ -97,7 +97,7 @@ it.each<[string, string, CsvOptions, string]>([
   ['a,b\nx, 5\n', 'would be numbers but for spaces: add --trim', { trim: true }, '{"a":"x","b":5}'],
   [
     'a,b\nx,"5"\ny,""\n',
-    "--type b=number --null ''",
+    'add --type b=number, or',
     { types: new Map([['b', 'number']]) },
     '{"a":"x","b":5} {"a":"y"}',
   ],
@@ -120,19 +120,64 @@ it.each<[string, string, CsvOptions, string]>([
     '{"a":"x","b":1} {"a":"y","b":null} {"a":"z","b":null} {"a":"w","b":null}',
   ],
   ['Stock, March\n\na;b\n1;2\n', '--skip-lines', { skipLines: 2 }, '{"a":1,"b":2}'],
+  [
+    'a|b\nx|"u\ny|v"\n',
+    'line 2: a field begins with a quote',
+    { quotes: 'text' },
+    String.raw`{"a":"x","b":"\"u"} {"a":"y","b":"v\""}`,
+  ],
+  [
+    'a\n"u\nv"\n',
+    'line 2: a field begins with a quote',
+    { quotes: 'text' },
+    String.raw`{"a":"\"u"} {"a":"v\""}`,
+  ],
+  ['a\n"u\nv"\n', '--quotes csv', { quotes: 'csv' }, String.raw`{"a":"u\nv"}`],
+  ['Stock,March\na,b\nx,1\n', '"b" in line 2: add --skip-lines 1 if', { skipLines: 1 }, '{"a":"x","b":1}'],
+  [
+    'a\n1\nopen\n2\nopen',
+    '"open" in line 3: add --null open',
+    { nullMarkers: ['open'] },
+    '{"a":1} {"a":null} {"a":2} {"a":null}',
+  ],
+  [
+    'a\n.5\n+1\n',
+    '".5" in line 2: add --type a=number',
+    { types: new Map([['a', 'number']]) },
+    '{"a":0.5} {"a":1}',
+  ],
+  [
+    'a;b\nx;19,99\ny;1.5\n',
+    'one decimal separator',
+    { types: new Map([['b', 'string']]) },
+    '{"a":"x","b":"19,99"} {"a":"y","b":"1.5"}',
+  ],
   ['a\nx;y\n', '--delimiter', { delimiter: ',' }, '{"a":"x;y"}'],
 ])('stops at %j, and reads it with the option that it names', async (file, message, options, expected) => {
   await expect(read(file)).rejects.toThrow(message);
   expect(await read(file, options)).toBe(expected);
 });
 
-it.each(['NA', 'n/a', '#N/A', '#DIV/0!', 'NaN', 'null', 'NULL', 'None', String.raw`\N`, '-', '?', '.'])(
-  'stops at %s among numbers, but not among words',
-  async (word) => {
-    await expect(read(`a\n1\n${word}\n`)).rejects.toThrow('--null');
-    expect(await read(`a\nx\n${word}\n`)).toBe(`{"a":"x"} ${JSON.stringify({ a: word })}`);
-  },
-);
+it.each([
+  'NA',
+  'n/a',
+  '#N/A',
+  '#DIV/0!',
+  'NaN',
+  'null',
+  'NULL',
+  'None',
+  String.raw`\N`,
+  '-',
+  '?',
+  '.',
+  '#NV',
+  'k.A.',
+  '-Inf',
+])('stops at %s among numbers, but not among words', async (word) => {
+  await expect(read(`a\n1\n${word}\n`)).rejects.toThrow('--null');
+  expect(await read(`a\nx\n${word}\n`)).toBe(`{"a":"x"} ${JSON.stringify({ a: word })}`);
+});
 
 it('lets the schema settle a column in doubt', async () => {
   const schema = Schema.compile(
@@ -147,4 +192,54 @@ it('reads a cell with several lines from a spreadsheet with tabs, and counts the
   expect(await read('Title\na\tb\nx\t"u\nv"\ny\n', { skipLines: 1 })).toBe(
     String.raw`{"a":"x","b":"u\nv"} line 5: it has 1 fields, and the header has 2`,
   );
+});
+
+it('stops at numbers with another decimal separator than the given one', async () => {
+  await expect(read('a;b\nx;19.99\n', { decimal: ',' })).rejects.toThrow(/"19.99" in line 2: .*--decimal/);
+});
+
+it('reads the minus sign of Unicode', async () => {
+  expect(await read('a\n−2.5\n3\n')).toBe('{"a":-2.5} {"a":3}');
+  expect(await read('a;b\n−1.234,5;x\n', { decimal: ',' })).toBe('{"a":-1234.5,"b":"x"}');
+});
+
+it.each([
+  '01067',
+  'SW1A 1AA',
+  '12345-6789',
+  '+4930123456',
+  '+49 30 123456',
+  '(030) 123456',
+  '+34 612 345 678',
+  '555.123.4567',
+])('keeps the postal code or telephone number %s as text', async (code) => {
+  expect(await read(`a\n${code}\n`)).toBe(`{"a":"${code}"}`);
+  expect(await read(`a\n10115\n${code}\n80331\n`)).toBe(`{"a":"10115"} {"a":"${code}"} {"a":"80331"}`);
+});
+
+it.each(['', '\uFEFF'])('refuses a repeated header, and keeps the types of the columns: %j', async (mark) => {
+  expect(await read(`${mark}a,b\nx,1\n${mark}a,b\ny,2\n`)).toBe(
+    '{"a":"x","b":1} line 3: it repeats the header {"a":"y","b":2}',
+  );
+});
+
+it.each(['NA', ''])('advises a type for the null %j in quotes', async (word) => {
+  const [file, nullMarkers] = [`a,b\nx,"${word}"\ny,5\n`, [word]];
+  await expect(read(file, { nullMarkers })).rejects.toThrow('add --type b=number, or');
+  expect(await read(file, { nullMarkers, types: new Map([['b', 'number']]) })).toBe(
+    '{"a":"x","b":null} {"a":"y","b":5}',
+  );
+});
+
+it('names a column that has values but no name', async () => {
+  await expect(read('a,b,\nx,1,u\n')).rejects.toThrow(/^line 2: its field 3 has no name/);
+});
+
+it('promises the same values only for what an export can carry', () => {
+  const csv = new CsvWriter(['a']);
+  for (const json of ['1', '"2"', String.raw`"u\nv"`]) csv.formatValues([json]);
+  expect(csv.listRemarks()).toEqual([
+    'CSV cannot carry the mixed types of "a". JSON can.',
+    'To get the rest back, import the file with --quotes csv --type a=string',
+  ]);
 });

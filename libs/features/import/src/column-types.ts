@@ -26,6 +26,7 @@ export interface Cell {
 
 /** As in JSON. So `01067` and `+4930123456` are not inferred to be numbers. */
 export const PLAIN_NUMBER = /^-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d{1,14})?$/;
+const INTEGER = /^-?[1-9]\d*$/;
 const ANY_NUMBER = /^(?:\+|(-))?(?=\.?\d)(\d*)(?:\.(\d*))?([eE][+-]?\d{1,14})?$/;
 /** Its point could separate decimals or thousands. */
 const AMBIGUOUS_NUMBER = /^[+-]?(?!0\.)\d{1,3}\.\d{3}$/;
@@ -34,8 +35,14 @@ const GROUPED_NUMBER = {
   '.': /^-?[1-9]\d{0,2}(?:,\d{3})+(?:\.\d+)?$/,
   ',': /^-?[1-9]\d{0,2}(?:[. \u00a0\u202f]\d{3})+(?:,\d+)?$/,
 };
+/** A number in any notation, but neither `01067` nor `+4930123456`. */
+const NUMBER_LIKE =
+  /^(?!0\d|\+(?:[\s.]?\d){7})[+-]?(?=[.,]?\d)(?:\d*(?:[.,]\d+)?|\d{1,3}(?:(?:[.\s]\d{3})+(?:,\d+)?|(?:,\d{3})+(?:\.\d+)?))(?:[eE][+-]?\d+)?$/;
+/** Such as a postal code or a telephone number, which shows that the digits in its column are text. */
+const CODE = /^0\d|^(?=.*\d)[\dA-Z+ ()./-]{4,}$/;
 /** What R, pandas, spreadsheets, databases and people write for a missing value. */
-export const MISSING_WORD = /^(?:|#?n\/?a|n\.a\.|#[a-z/0]+[!?]|nan|null|none|nil|\\N|[-–—.?]|--)$/i;
+export const MISSING_WORD =
+  /^(?:|#?n\/?a|[nk]\.a\.|#nv|#[a-z/0]+[!?]|-?inf|nan|null|none|nil|\\N|[-–—.?]|--)$/i;
 export const PLAIN_BOOLEAN = /^(?:t|f|[tT]rue|[fF]alse|TRUE|FALSE)$/;
 const TIMESTAMP = /^(\d{4}-\d\d-\d\d)([ T])(\d\d:\d\d:\d\d)(\.\d+)?(Z|[+-]\d\d(?::?[0-5]\d){0,2})?$/;
 /** A bracket or a comma, an element in quotes, or one without. */
@@ -51,11 +58,8 @@ export function convertCell(type: ColumnType, text: string): string | undefined 
     case 'number':
       return toNumber(text);
     case 'boolean':
-      return /^(?:t|true|y|yes|1)$/i.test(text)
-        ? 'true'
-        : /^(?:f|false|n|no|0)$/i.test(text)
-          ? 'false'
-          : undefined;
+      if (/^(?:t|true|y|yes|1)$/i.test(text)) return 'true';
+      return /^(?:f|false|n|no|0)$/i.test(text) ? 'false' : undefined;
     case 'timestamp':
       return toTimestamp(text);
     case 'json':
@@ -75,11 +79,15 @@ export function convertCell(type: ColumnType, text: string): string | undefined 
  * decimal separator, or if no separator is given and the text has two readings, like `1.200`.
  */
 export function normalizeNumber(text: string, decimal: DecimalSeparator | undefined): string {
+  if (text.startsWith('−')) return normalizeNumber(`-${text.slice(1)}`, decimal);
   if (decimal === undefined) return AMBIGUOUS_NUMBER.test(text) ? '' : text;
   if (GROUPED_NUMBER[decimal].test(text))
     return text.replaceAll(/[^\d-]/g, (separator) => (separator === decimal ? '.' : ''));
   return decimal === ',' && text.includes('.') ? '' : text.replace(decimal, '.');
 }
+
+/** A number in another notation, or a word among numbers, which is a `heading` if it precedes them. */
+type Outlier = Readonly<{ kind: 'number' | 'word' | 'heading'; text: string; line: number }>;
 
 /** What keeps a column from being numbers or booleans, which only the user can tell from text. */
 export interface Doubt {
@@ -88,6 +96,7 @@ export interface Doubt {
   readonly hasSpaces: boolean;
   /** Those that usually stand for a missing value. */
   readonly words: readonly string[];
+  readonly outlier: Outlier | undefined;
 }
 
 export interface Inferred {
@@ -103,9 +112,11 @@ export interface Inferred {
 /** The types that all cells of a column have so far. */
 export class ColumnInference {
   #types: readonly ColumnType[] = COLUMN_TYPES.filter((type) => type !== 'number');
-  /** The values of the option `decimal` with which all cells are numbers, apart from quotes, spaces and missing values. */
-  #decimals: readonly (DecimalSeparator | undefined)[] = [undefined, '.', ','];
-  /** Likewise. */
+  /** For each value of the option `decimal`, the first cell that is no number, apart from quotes, spaces and missing values. */
+  readonly #outliers = new Map<DecimalSeparator | undefined, Outlier>();
+  #word: Outlier | undefined;
+  /** How many more cells look like numbers than are {@link #word}; minus infinity after a second word or a code. */
+  #majority = 0;
   #hasBooleans = true;
   #hasValue = false;
   #hasQuotes = false;
@@ -117,43 +128,51 @@ export class ColumnInference {
   readonly #words = new Set<string>();
 
   /** @param cell not null */
-  add(cell: Cell): void {
+  add(cell: Cell, line = 0): void {
     if (this.#types.length > 1) {
       this.#hasStructure ||= cell.text.startsWith('{') || cell.text.startsWith('[');
       this.#hasArraySyntax ||= ARRAY_SYNTAX.test(cell.text);
       this.#types = this.#types.filter((type) => looksLike(type, cell));
     }
-    if (this.#decimals.length === 0 && !this.#hasBooleans) return;
+    if (this.#majority === -Infinity && !this.#hasBooleans) return;
     const text = cell.isQuoted ? cell.text : cell.text.trim();
     this.#hasSpaces ||= text !== cell.text;
-    if (MISSING_WORD.test(text)) return void this.#words.add(text);
-    this.#hasValue = true;
     this.#hasQuotes ||= cell.isQuoted;
+    if (MISSING_WORD.test(text)) return void this.#words.add(text);
+    const digits = text.startsWith('−') ? `-${text.slice(1)}` : text;
+    if (NUMBER_LIKE.test(digits)) this.#majority++;
+    else {
+      this.#word ??= { kind: this.#hasValue ? 'word' : 'heading', text, line };
+      this.#majority -= text !== this.#word.text || CODE.test(text) ? Infinity : 1;
+    }
+    this.#hasValue = true;
     this.#hasBooleans &&= PLAIN_BOOLEAN.test(text);
-    if (AMBIGUOUS_NUMBER.test(text)) this.#hasAmbiguousPoint = true;
+    if (INTEGER.test(digits)) return;
+    if (AMBIGUOUS_NUMBER.test(digits)) this.#hasAmbiguousPoint = true;
     else this.#hasDecimalPoint ||= text.includes('.');
-    this.#decimals = this.#decimals.filter((one) =>
-      PLAIN_NUMBER.test(one ? normalizeNumber(text, one) : text),
-    );
+    for (const one of [undefined, '.', ','] as const)
+      if (!this.#outliers.has(one) && !PLAIN_NUMBER.test(one ? normalizeNumber(digits, one) : digits))
+        this.#outliers.set(one, { kind: 'number', text, line });
   }
 
   conclude(given: DecimalSeparator | undefined): Inferred {
     const [hasQuotes, hasSpaces, words] = [this.#hasQuotes, this.#hasSpaces, [...this.#words]];
-    const decimal = given ?? (this.#hasDecimalPoint && this.#decimals.includes(undefined) ? '.' : undefined);
-    const isNumber = this.#decimals.includes(decimal) && (decimal !== undefined || !this.#hasAmbiguousPoint);
+    const decimal = given ?? (this.#hasDecimalPoint && !this.#outliers.has(undefined) ? '.' : undefined);
+    const isNumber = !this.#outliers.has(decimal) && (decimal !== undefined || !this.#hasAmbiguousPoint);
     const isClean = !hasQuotes && !hasSpaces && words.length === 0;
     // Digits in quotes are JSON too, but a column of them is text.
     let types = this.#types.filter((type) => type !== 'json' || this.#hasStructure);
     if (!this.#hasValue) types = ['string'];
     else if (isNumber && isClean) types = ['number', ...types];
     else if (types[0] === 'string[]' && !this.#hasArraySyntax) types = ['string', 'string[]'];
-    const isDoubtful = this.#hasValue && !isClean && (isNumber || this.#hasBooleans);
-    return {
-      types,
-      decimal,
-      needsDecimal: given === undefined && !isNumber && this.#decimals.length > 0,
-      doubt: isDoubtful ? { type: isNumber ? 'number' : 'boolean', hasQuotes, hasSpaces, words } : undefined,
-    };
+    const needsDecimal = given === undefined && !isNumber && this.#outliers.size < 3;
+    const hasOutlier = types[0] === 'string' && !needsDecimal && this.#majority >= 0;
+    const outlier = hasOutlier ? (this.#word ?? this.#outliers.get(given)) : undefined;
+    const type = this.#hasBooleans ? 'boolean' : 'number';
+    const isDoubtful =
+      outlier !== undefined || (this.#hasValue && !isClean && (isNumber || this.#hasBooleans));
+    const doubt: Doubt = { type, hasQuotes, hasSpaces, words, outlier };
+    return { types, decimal, needsDecimal, doubt: isDoubtful ? doubt : undefined };
   }
 }
 

@@ -45,13 +45,13 @@ describe.each([1, 1000])('CSV in chunks of %i bytes', (size) => {
       'a given decimal comma',
       'a,b,c,d\n"1,234",1.234,1.5,"-1 234,50"',
       '{"a":1.234,"b":1234,"c":"1.5","d":-1234.50}',
-      { decimal: ',' },
+      { decimal: ',', types: new Map([['c', 'string']]) },
     ],
     [
       'a given decimal point',
       'a;b;c\n1,5;1.234;1,234.5',
       '{"a":"1,5","b":1.234,"c":1234.5}',
-      { decimal: '.' },
+      { decimal: '.', types: new Map([['a', 'string']]) },
     ],
     [
       'thousands in quotes, in a column that must have numbers',
@@ -81,5 +81,5 @@ it('marks the columns that a decimal separator would turn into numbers', async (
       .filter((one) => one.needsDecimal)
       .map(({ name }) => name);
   expect(await listMarked({})).toEqual(['a', 'b', 'c']);
-  expect(await listMarked({ decimal: ',' })).toEqual([]);
+  expect(await listMarked({ decimal: ',', strings: true })).toEqual([]);
 });

@@ -11,7 +11,7 @@ export interface CsvDialect {
   readonly delimiter?: string | undefined;
   /** The lines above the header, such as a title. */
   readonly skipLines?: number | undefined;
-  /** Whether quotes enclose fields. Default: `csv`, unless a quote in a file with tabs seems to enclose several rows. */
+  /** Whether quotes enclose fields. Default: `csv`, unless a quote in a file with tabs, `|` or one column seems to enclose several rows. */
   readonly quotes?: 'csv' | 'text' | undefined;
   /** Spaces around fields are not a part of them. */
   readonly trim?: boolean | undefined;

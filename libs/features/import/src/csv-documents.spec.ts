@@ -16,7 +16,7 @@ async function read(fields: readonly string[], options: CsvOptions = {}): Promis
 it.each([
   [['10115', '01067'], 'string "10115" "01067"'],
   [['1', '', '-2.50', '1e+30', '12345678901234567890'], 'number 1 - -2.50 1e+30 12345678901234567890'],
-  [['1', 'NaN', 'x'], 'string "1" "NaN" "x"'],
+  [['1', 'NaN', 'x', 'y'], 'string "1" "NaN" "x" "y"'],
   [['"01"', '"2"'], 'string "01" "2"'],
   [['t', 'f', 'True'], 'boolean true false true'],
   [['m', 'f'], 'string "m" "f"'],

@@ -47,7 +47,7 @@ export interface Column extends Omit<InferredColumn, 'types'> {
 
 const EMPTY_FIELD = [''];
 const HEADER_ADVICE =
-  'If a title is above the header, omit its lines with --skip-lines; otherwise check --delimiter';
+  'If a title is above the header, omit its lines with --skip-lines; otherwise check the header and --delimiter';
 const ALL_TYPES = Object.values(JsonType).reduce<number>((all, type) => all | type, 0);
 
 /** Chooses the type of each column: that of the options, or one that the schema allows and all cells have. @throws InputError, also for a column in doubt */
@@ -56,23 +56,29 @@ export async function chooseColumns(
   options: CsvOptions,
 ): Promise<readonly Column[]> {
   const columns = (await inferColumns(input, options)).map((column) => chooseColumn(column, options));
-  const doubts = columns.flatMap(({ name, doubt }) => {
-    if (doubt === undefined) return [];
-    const { type, hasQuotes, hasSpaces, words } = doubt;
-    const markers = words.length === 0 ? [] : [...words, ...(options.nullMarkers ?? EMPTY_FIELD)];
-    const remedy = [
-      ...(hasQuotes ? [formatTypeOption(name, type)] : []),
-      ...(hasSpaces ? ['--trim'] : []),
-      ...Array.from(new Set(markers), (word) => `--null ${quoteForShell(word)}`),
-    ];
-    return `the column ${JSON.stringify(name)} ${describeDoubt(doubt)}: add ${remedy.join(' ')}, or ${formatTypeOption(name, 'string')} if it is text`;
-  });
+  const doubts = columns.flatMap(({ name, doubt }) => (doubt ? [advise(name, doubt, options)] : []));
   if (doubts.length > 0) throw new InputError(doubts.join('\n'));
   return columns;
 }
 
-export function describeDoubt({ type, hasQuotes, hasSpaces, words }: Doubt): string {
+function advise(name: string, doubt: Doubt, { decimal, nullMarkers = EMPTY_FIELD }: CsvOptions): string {
+  const { kind, text = '', line = 0 } = doubt.outlier ?? {};
+  const words = kind === undefined || kind === 'number' ? doubt.words : [...doubt.words, text];
+  const markers = words.filter((word) => !nullMarkers.includes(word));
+  let remedy = [
+    ...(kind === 'heading' ? [`--skip-lines ${line - 1} if that line is the header, or`] : []),
+    ...(doubt.hasQuotes || kind === 'number' ? [formatTypeOption(name, doubt.type)] : []),
+    ...(doubt.hasSpaces ? ['--trim'] : []),
+    ...(markers.length > 0 ? [...markers, ...nullMarkers] : []).map((one) => `--null ${quoteForShell(one)}`),
+  ].join(' ');
+  if (kind === 'number' && convertCell('number', normalizeNumber(text, decimal)) === undefined)
+    remedy = 'the --decimal of the file, whose numbers must all have one decimal separator';
+  return `the column ${JSON.stringify(name)} ${describeDoubt(doubt)}: add ${remedy}, or ${formatTypeOption(name, 'string')} if it is text`;
+}
+
+export function describeDoubt({ type, hasQuotes, hasSpaces, words, outlier }: Doubt): string {
   const causes = [hasQuotes && 'quotes', hasSpaces && 'spaces', ...words.map((word) => JSON.stringify(word))];
+  if (outlier !== undefined) causes.push(`${JSON.stringify(outlier.text)} in line ${outlier.line}`);
   return `would be ${type}s but for ${causes.filter(Boolean).join(' and ')}`;
 }
 
@@ -83,25 +89,26 @@ export async function inferColumns(
 ): Promise<readonly InferredColumn[]> {
   let names: readonly string[] | undefined;
   let inferences: readonly ColumnInference[] = [];
-  let [headerLine, fitting, misfits] = [0, 0, 0];
+  let [headerLine, fitting, misfits, firstMisfit] = [0, 0, 0, ''];
   for await (const { record: cells, line, delimiter } of readCells(input, options)) {
     if (names === undefined) {
       [names, headerLine] = [checkHeader(cells, options), line];
       inferences = names.map(() => new ColumnInference());
-    } else if (findMisfit(cells, names) !== undefined) misfits++;
-    else {
+    } else if (findMisfit(cells, names) !== undefined) {
+      if (misfits++ === 0) firstMisfit = `line ${line}: ${findMisfit(cells, names)}`;
+    } else {
       if (!cells.every(isBlank)) fitting++;
       for (const [i, cell] of cells.entries()) {
         if (isNull(cell, 'string', options)) continue;
         // A decimal separator that is also the delimiter requires the quotes.
         const needsQuotes = delimiter === options.decimal && cell.text.includes(delimiter);
-        inferences[i].add(needsQuotes ? { ...cell, isQuoted: false } : cell);
+        inferences[i].add(needsQuotes ? { ...cell, isQuoted: false } : cell, line);
       }
     }
   }
   if (misfits > fitting)
     throw new InputError(
-      `most records do not fit the header ${JSON.stringify(names)} in line ${headerLine}. ${HEADER_ADVICE}`,
+      `${firstMisfit}. The header is ${JSON.stringify(names)} in line ${headerLine}. ${HEADER_ADVICE}`,
     );
   return (names ?? []).map((name, i) => ({ name, ...inferences[i].conclude(options.decimal) }));
 }
@@ -110,6 +117,8 @@ export async function inferColumns(
 function findMisfit(cells: readonly Cell[], names: readonly string[]): string | undefined {
   if (cells.length !== names.length)
     return `it has ${cells.length} fields, and the header has ${names.length}`;
+  if (names.length > 1 && cells.every(({ text }, i) => text.trim() === names[i]))
+    return 'it repeats the header';
   for (let i = names.indexOf('', 1); i > 0; i = names.indexOf('', i + 1))
     if (cells[i].text !== '') return `its field ${i + 1} has no name in the header`;
   return undefined;
@@ -124,8 +133,8 @@ export async function* readCsvRecords(
   const prefixes = columns.map(({ name }) => `${JSON.stringify(name)}:`);
   const names = columns.map(({ name }) => name);
   const toRecord = (cells: readonly Cell[], line: number): JsonRecord | Unreadable => {
-    const reason = findMisfit(cells, names);
-    if (reason !== undefined) return { line, reason };
+    const misfit = findMisfit(cells, names);
+    if (misfit !== undefined) return { line, reason: misfit };
     const members: string[] = [];
     for (const [i, { name, type, decimal, keepsNull }] of columns.entries()) {
       const { text, isQuoted } = cells[i];
@@ -135,13 +144,11 @@ export async function* readCsvRecords(
         ? 'null'
         : convertCell(type, type === 'number' ? normalizeNumber(text, decimal) : text);
       if (json === undefined) {
-        const hasSeparator = type === 'number' && decimal === undefined && /\d[.,]\d/.test(text);
-        const hint = hasSeparator
-          ? ': choose the decimal separator with --decimal'
-          : MISSING_WORD.test(text)
-            ? `: add --null ${quoteForShell(text)}`
-            : '';
-        return { line, reason: `its field ${JSON.stringify(name)} is not of the type ${type}${hint}` };
+        let reason = `its field ${JSON.stringify(name)} is not of the type ${type}`;
+        if (type === 'number' && decimal === undefined && /\d[.,]\d/.test(text))
+          reason += ': choose the decimal separator with --decimal';
+        else if (MISSING_WORD.test(text)) reason += `: add --null ${quoteForShell(text)}`;
+        return { line, reason };
       }
       if (keepsNull || !isMissing) members.push(prefixes[i] + json);
     }
@@ -177,52 +184,32 @@ function isBlank({ text, isQuoted }: Cell): boolean {
   return (isQuoted ? text : text.trim()) === '';
 }
 
-function isNull(
-  { text, isQuoted }: Cell,
-  type: ColumnType,
-  { nullMarkers = EMPTY_FIELD }: CsvOptions,
-): boolean {
-  return (!isQuoted || type !== 'string') && nullMarkers.includes(text);
+function isNull(cell: Cell, type: ColumnType, { nullMarkers = EMPTY_FIELD }: CsvOptions): boolean {
+  return (!cell.isQuoted || type !== 'string') && nullMarkers.includes(cell.text);
 }
 
 /** The second half of {@link chooseColumns}. */
-export function chooseColumn(
-  { types: inferred, doubt, ...rest }: InferredColumn,
-  options: CsvOptions,
-): Column {
-  const column = { ...rest, doubt: undefined };
-  const { name } = column;
+export function chooseColumn({ types: inferred, ...rest }: InferredColumn, options: CsvOptions): Column {
+  const { name } = rest;
   const { key = [], types, strings, nullMarkers, schema } = options;
   const allowed = schema?.findTypes([name]) ?? ALL_TYPES;
   const keepsNull = allowed === ALL_TYPES ? nullMarkers !== undefined : (allowed & JsonType.null) !== 0;
+  const column = { ...rest, keepsNull, doubt: undefined };
   const chosen = types?.get(name) ?? (strings === true || name === '_key' ? 'string' : undefined);
-  if (chosen !== undefined) return { ...column, type: chosen, source: 'option', keepsNull };
+  if (chosen !== undefined) return { ...column, type: chosen, source: 'option' };
   // A key is a string or a number.
   const usable = inferred.filter(
     (type) => !key.includes(name) || ['number', 'timestamp', 'string'].includes(type),
   );
   const fitting =
-    schema === undefined || allowed === ALL_TYPES
-      ? []
-      : COLUMN_TYPES.filter((type) => fits(type, schema, name));
-  if (fitting.length === 0)
-    return {
-      ...column,
-      type: usable[0],
-      source: 'inferred',
-      keepsNull,
-      doubt: key.includes(name) && doubt?.type === 'boolean' ? undefined : doubt,
-    };
+    schema && allowed !== ALL_TYPES ? COLUMN_TYPES.filter((one) => fits(one, schema, name)) : [];
+  const doubt = key.includes(name) && rest.doubt?.type === 'boolean' ? undefined : rest.doubt;
+  if (fitting.length === 0) return { ...column, type: usable[0], source: 'inferred', doubt };
   // If no type suits all cells, the records with the others are refused. An array type also takes JSON.
   const type = usable.find(
     (one) => fitting.includes(one) && (one !== 'json' || (allowed & JsonType.object) !== 0),
   );
-  return {
-    ...column,
-    type: type ?? fitting.find((one) => one !== 'json') ?? 'json',
-    source: 'schema',
-    keepsNull,
-  };
+  return { ...column, type: type ?? fitting.find((one) => one !== 'json') ?? 'json', source: 'schema' };
 }
 
 /** Whether the schema allows a member of this type. A string is only rewritten as a timestamp if the schema demands one. */

@@ -61,7 +61,7 @@ async function* parseText<T>(
   /** The lines up to the end of the last record or the header, without the empty ones between records. */
   let recordLines = skippedLines + (options.columns === undefined ? 0 : 1);
   const records: CsvRecord<T>[] = [];
-  const hasTabs = delimiter === '\t';
+  let [isHeader, width] = [options.columns === undefined, 0];
   const parser = parse({
     skip_empty_lines: true,
     ...options,
@@ -69,21 +69,26 @@ async function* parseText<T>(
     trim,
     quote: quotes === 'text' ? false : '"',
     // The media type text/tab-separated-values has no quoting, so a field can have a single quote character.
-    relax_quotes: hasTabs,
+    relax_quotes: delimiter === '\t',
     max_record_size: CSV_RECORD_BYTES_MAX,
     // By default, the first line end is the only one, and any other becomes a part of a field.
     record_delimiter: ['\r\n', '\n', '\r'],
-    cast(text, { quoting, lines }) {
+    cast(text, { quoting, lines, index }) {
+      if (isHeader) width = text.trim() === '' && index === 0 ? 0 : index + 1;
       if (quoting && /[\r\n]/.test(text)) {
         surplusLines += text.split('\r\n').length - 1;
-        if (hasTabs && quotes === undefined && text.includes('\t'))
+        if (
+          quotes === undefined &&
+          ((!isHeader && width === 1) || ('\t|'.includes(delimiter) && text.includes(delimiter)))
+        )
           throw new InputError(
-            `line ${lines - surplusLines - countLineEnds(text)}: a field begins with a quote that encloses tabs and further lines. ${QUOTES_ADVICE}, or --quotes csv if that is one field`,
+            `line ${lines - surplusLines - countLineEnds(text)}: a field begins with a quote that encloses lines that could be records. ${QUOTES_ADVICE}, or --quotes csv if that is one field`,
           );
       }
       return cast(unescapeFormulas === true ? unescapeFormula(text) : text, quoting);
     },
     on_record(record, { lines, empty_lines: emptyLines }) {
+      isHeader &&= width === 0;
       recordLines = lines - surplusLines - emptyLines;
       records.push({ record: record as T, line: lines - surplusLines, delimiter });
       return null;

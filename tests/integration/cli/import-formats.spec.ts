@@ -239,3 +239,29 @@ it('imports what a spreadsheet exports in a German locale', async () => {
   expect((await holdfast(...args, '--decimal', ',', '--overwrite')).code).toBe(0);
   expect((await holdfast('get', '1', '-k', keyspace)).out).toContain('{"id":1,"name":"Käse","price":1234.5}');
 });
+
+it('takes the type that it advises for the row numbers of R', async () => {
+  const file = '"","id"\n"1","a"\n';
+  expect((await load('r.csv', file, '--key', 'id')).err).toContain("--type '=number'");
+  expect((await load('r.csv', file, '--key', 'id', '--type', '=number')).code).toBe(0);
+  expect(await readRows()).toMatchObject([{ value: { '': 1, id: 'a' } }]);
+});
+
+it('says whether an existing row differs in its value, its content type or its expiry', async () => {
+  const loadRows = (...rows: readonly object[]): Promise<Ended> =>
+    load(
+      'a.json',
+      JSON.stringify(rows.map((row, i) => ({ key: `k${i}`, text: 'x', content_type: 'text/plain', ...row }))),
+    );
+  await loadRows({}, {}, {});
+  const { err } = await loadRows(
+    { text: 'y' },
+    { content_type: 'text/html' },
+    { expires_at: new Date(Date.now() + 3_600_000).toISOString() },
+  );
+  expect(err.match(/(?<=its key has ).*(?=;)/g)).toEqual([
+    'another value',
+    'another content type',
+    'another expiry',
+  ]);
+});

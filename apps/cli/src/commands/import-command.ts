@@ -353,7 +353,7 @@ function parseType(
 ): ReadonlyMap<string, ColumnType> {
   const at = text.lastIndexOf('=');
   const type = COLUMN_TYPES.find((name) => name === text.slice(at + 1));
-  if (at < 1 || type === undefined)
+  if (at < 0 || type === undefined)
     throw new InvalidArgumentError(`a column, = and one of ${COLUMN_TYPES.join(', ')}.`);
   return new Map(before).set(text.slice(0, at), type);
 }

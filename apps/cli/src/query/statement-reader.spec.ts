@@ -54,8 +54,9 @@ describe('statements of a file', () => {
   it('is UTF-8, or UTF-16 with a byte order mark', async () => {
     expect(await read(Buffer.from("\uFEFFa 'ü'; b;\r\n", 'utf16le'))).toEqual(["a 'ü';", 'b;']);
     await expect(read(Buffer.from("a;\nSELECT 'Z\u00fcrich';", 'latin1'))).rejects.toThrow(
-      /^standard input: line 2 is not valid UTF-8; .*--encoding/,
+      /^standard input: line 2 is not valid UTF-8; .*--encoding.*\. The script has already run up to the statement in line 1$/,
     );
+    await expect(read(Buffer.from("SELECT 'Z\u00fcrich';", 'latin1'))).rejects.toThrow(/utf-16le$/);
   });
 });
 

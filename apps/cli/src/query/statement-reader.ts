@@ -2,7 +2,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
 import { PassThrough, type Readable } from 'node:stream';
-import { decodeFileChunks } from '@holdfast/io';
+import { decodeFileChunks, EncodingError } from '@holdfast/io';
 import { isOpenTransaction, type Position, type ScriptStatement, splitScript } from '@holdfast/query/script';
 import { homeDirectory } from '../home-directory.ts';
 import { STANDARD_INPUT } from '../standard-input.ts';
@@ -87,8 +87,12 @@ export class StatementReader implements Disposable {
   /** @throws EncodingError when a file has invalid bytes, after the statements before that place */
   async *statements(): AsyncGenerator<TypedStatement, void, undefined> {
     this.#prompt();
+    let last: ScriptStatement | undefined;
     for await (const statements of this.#statements as AsyncIterable<readonly ScriptStatement[] | Error>) {
+      if (statements instanceof EncodingError && last !== undefined)
+        statements.message += `. The script has already run up to the statement in line ${last.line}`;
       if (statements instanceof Error) throw statements;
+      last = statements.at(-1);
       this.#running = new AbortController();
       yield { statements, signal: this.#running.signal };
       this.#running = undefined;

@@ -43,3 +43,19 @@ it('keeps rows unconfirmed over several interruptions, until they are settled', 
   second.write();
   expect(resumeWithOtherToken()).toMatchObject({ rows: 1000 });
 });
+
+it.each([
+  [{ skipLines: 1 }, { skipLines: 2 }, 'had --skip-lines 1'],
+  [{ nullMarker: ['NA', ''] }, {}, "had --null NA --null ''"],
+  [{ key: ['a', 'b'] }, { key: ['a'] }, 'had --key a,b'],
+  [{}, { trim: true }, 'had no --trim'],
+  [
+    { columns: [{ name: 'a', type: 'string' }] },
+    { columns: [{ name: 'a', type: 'number' }] },
+    'had --type a=string',
+  ],
+])('names the option that differs between %j and %j', (before, now, message) => {
+  const file = createFile();
+  new ImportCheckpoint(file, TARGET, before).write();
+  expect(() => new ImportCheckpoint(file, TARGET, now).resume(false)).toThrow(message);
+});

@@ -1,12 +1,17 @@
 import { hash, randomUUID } from 'node:crypto';
 import { readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { IDEMPOTENCY_WINDOW_MS } from '@holdfast/client';
+import type { Column } from '@holdfast/import';
+import { quoteForShell } from '@holdfast/io';
 import { UsageError } from '../usage-error.ts';
 import type { ImportJournal } from './import-rows.ts';
 import { checkSameKeyspace } from './same-keyspace.ts';
 
 /** How long an import relies on its idempotency keys, in milliseconds. The last hour is left for the resumed run. */
 const KEYS_TRUSTED_MS = IDEMPOTENCY_WINDOW_MS - 60 * 60 * 1000;
+
+/** The members of {@link Checkpoint.reading} that are not named like their options. */
+const OPTION_NAMES: Partial<Record<string, string>> = { isMongoDb: '--format mongodb', nullMarker: '--null' };
 
 /** Where an import writes. */
 interface ImportTarget {
@@ -166,10 +171,34 @@ export class ImportCheckpoint implements ImportJournal {
       );
     }
     if (kept.keyspace !== keyspace) throw new UsageError(`the interrupted import was into ${kept.keyspace}`);
-    const { reading = '{}' } = kept;
-    if (reading !== this.#head.reading)
-      throw new UsageError(`the interrupted import had the options ${reading}`);
+    const [before, now] = [listOptions(kept.reading), listOptions(this.#head.reading)];
+    const differences = [...new Set([...before.keys(), ...now.keys()])]
+      .filter((name) => before.get(name) !== now.get(name))
+      .map((name) => before.get(name) ?? `no ${name}`);
+    if ((kept.reading ?? '{}') !== this.#head.reading) {
+      const cause = differences.join(' and ') || 'another --type, --strings or schema';
+      throw new UsageError(
+        `the interrupted import had ${cause}: use its options, or begin anew without --resume`,
+      );
+    }
     checkSameKeyspace(kept.keyspaceId, this.#head.keyspaceId);
     return kept;
   }
+}
+
+/** The options of {@link Checkpoint.reading} as they are typed, by their names. */
+function listOptions(reading = '{}'): ReadonlyMap<string, string> {
+  const { columns = [], ...members } = JSON.parse(reading) as { readonly columns?: readonly Column[] };
+  const options = new Map<string, string>();
+  for (const [member, value] of Object.entries<true | number | string | readonly string[]>(members)) {
+    const name = OPTION_NAMES[member] ?? `--${member.replace(/[A-Z]/, '-$&').toLowerCase()}`;
+    const values = member === 'nullMarker' ? [value].flat() : [value];
+    options.set(
+      name,
+      values.map((one) => (one === true ? name : `${name} ${quoteForShell(String(one))}`)).join(' '),
+    );
+  }
+  for (const { name, type } of columns)
+    options.set(`--type for ${JSON.stringify(name)}`, `--type ${quoteForShell(`${name}=${type}`)}`);
+  return options;
 }

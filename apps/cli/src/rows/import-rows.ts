@@ -17,12 +17,6 @@ const BATCHES_MAX = 4;
 /** The client library retries a write under one idempotency key until this deadline, which outlasts a failover. Milliseconds. */
 export const IMPORT_DEADLINE_MS = 20_000;
 
-const EXISTS = {
-  code: 'HF_PRECONDITION_FAILED',
-  message: 'its key has another value; --overwrite replaces it',
-  retryable: false,
-};
-
 export interface Numbered {
   readonly entry: Entry;
   readonly line: number;
@@ -125,8 +119,7 @@ export async function importRows(
       keyspace,
       existing.map(({ entry }) => entry.key),
     );
-    for (const [i, row] of existing.entries())
-      outcomes.set(row, isSameRow(row.entry, stored[i]) ? 'written' : EXISTS);
+    for (const [i, row] of existing.entries()) outcomes.set(row, compareRows(row.entry, stored[i]));
     return batch.map((row) => outcomes.get(row) ?? 'skipped');
   };
 
@@ -150,12 +143,15 @@ export async function importRows(
 }
 
 /** An export omits the white space of JSON, and through a gateway, an expiry is only kept approximately. */
-function isSameRow(imported: Entry, stored: Entry | undefined): boolean {
-  if (stored === undefined) return false;
+function compareRows(imported: Entry, stored: Entry | undefined): WriteOutcome {
+  const refuse = (difference: string): WriteOutcome => ({
+    code: 'HF_PRECONDITION_FAILED',
+    message: `its key has another ${difference}; --overwrite replaces it`,
+    retryable: false,
+  });
+  const format = ({ bytes }: Entry): string => JSON.stringify(valueMember(bytes, imported.contentType));
+  if (stored === undefined || format(imported) !== format(stored)) return refuse('value');
+  if (imported.contentType !== stored.contentType) return refuse('content type');
   const { expiresAtMs = stored.expiresAtMs } = imported;
-  const format = ({ bytes, contentType }: Entry): string => JSON.stringify(valueMember(bytes, contentType));
-  return (
-    Number.isFinite(expiresAtMs) === Number.isFinite(stored.expiresAtMs) &&
-    format(imported) === format(stored)
-  );
+  return Number.isFinite(expiresAtMs) === Number.isFinite(stored.expiresAtMs) ? 'written' : refuse('expiry');
 }

@@ -15,7 +15,7 @@ import {
 
 const folder = mkdtempSync(join(tmpdir(), 'holdfast-settings-'));
 afterAll(() => rmSync(folder, { recursive: true }));
-const fileWith = (name: string, content: string): string => {
+const fileWith = (name: string, content: string | Buffer): string => {
   const path = join(folder, name);
   writeFileSync(path, content);
   return path;
@@ -58,6 +58,13 @@ describe('readSettings', () => {
     expect(problems[0]).toContain('colour');
     expect(problems.join('\n')).toContain('HOLDFAST_HTTP_PORT: Too big');
     expect(problems.join('\n')).toContain('HOLDFAST_SEEDS: is missing');
+  });
+
+  it('names a file in another encoding once', () => {
+    const path = fileWith('d.json', Buffer.from('{"token":"é"}', 'latin1'));
+    expect(problemsOf({ HOLDFAST_SEEDS: 'a:1', HOLDFAST_CONFIG: path })).toEqual([
+      `HOLDFAST_CONFIG: ${path}: line 1 is not valid UTF-8; save the file as UTF-8`,
+    ]);
   });
 
   it('names the error in the file', () => {

@@ -1,3 +1,4 @@
+import { EncodingError } from '@holdfast/io';
 import { z } from 'zod';
 import { readSettingFile } from './reload.ts';
 import { unknownVariables } from './unknown-variables.ts';
@@ -82,7 +83,8 @@ function readConfigFile(path: string | undefined, problems: string[]): Readonly<
     if (typeof content === 'object' && content !== null && !Array.isArray(content)) return { ...content };
     problems.push(`${CONFIG_FILE_VARIABLE}: ${path} does not hold a JSON object`);
   } catch (error) {
-    problems.push(`${CONFIG_FILE_VARIABLE}: ${path}: ${errorMessage(error)}`);
+    const place = error instanceof EncodingError ? '' : `${path}: `;
+    problems.push(`${CONFIG_FILE_VARIABLE}: ${place}${errorMessage(error)}`);
   }
   return {};
 }

@@ -78,6 +78,9 @@ export function outlineChange(text: string, parameters: readonly string[]): Chan
   if (sources.includes(target)) return indivisible('it reads the keyspace that it writes', sources);
   const obstacle = findObstacle(source, select);
   if (obstacle !== undefined) return indivisible(obstacle, sources);
+  // Batches follow the keys of the source, so they would keep another of two rows that conflict.
+  if (statement.onConflict === 'skip' && withoutOrder(source.text) !== source.text)
+    return indivisible('its ORDER BY decides which rows DO NOTHING skips', sources);
   const position = statement.source.columns.indexOf('_key');
   const expiringRows = withSourceExpiry(statement.source) === source ? undefined : countExpiring(source);
   const outline = { target, sources, divisibleBy: sources[0], expiringRows };

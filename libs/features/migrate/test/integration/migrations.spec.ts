@@ -516,11 +516,10 @@ it('refuses a key that two batches would insert, before it writes anything', FUL
       ['k2400', { i: 1400, tags: ['x'] }],
     ]);
     for (const rest of [
-      'CAST(i % 1400 AS TEXT), i FROM t ORDER BY i DESC ON CONFLICT DO NOTHING',
       'CAST(i % 1400 AS TEXT) AS k, i FROM t ON CONFLICT DO UPDATE SET i = excluded.i',
       'CAST(i % 1400 AS TEXT), i FROM t',
-      'e, i FROM t, UNNEST(COALESCE(tags, [CAST(i AS TEXT)])) AS e ON CONFLICT DO NOTHING',
-      'b._key, a.i FROM t a JOIN d b ON b._key = CAST(a.i % 1400 AS TEXT) ON CONFLICT DO NOTHING',
+      'e, i FROM t, UNNEST(COALESCE(tags, [CAST(i AS TEXT)])) AS e',
+      'b._key, a.i FROM t a JOIN d b ON b._key = CAST(a.i % 1400 AS TEXT)',
     ]) {
       if (rest.includes('JOIN'))
         await world.migrate(
@@ -533,6 +532,16 @@ it('refuses a key that two batches would insert, before it writes anything', FUL
       await expect(world.migrate(copy(rest))).rejects.toThrow(/SELECT returns the key "[0x]" twice/);
       expect(await client.keyspace('c').count()).toBe(0);
     }
+  });
+});
+
+it('keeps the first of two conflicting rows in the order of the query', async () => {
+  const world = new World();
+  await world.run(async () => {
+    await world.fill();
+    await world.client.keyspaces.create('c');
+    await world.migrate(copy('CAST(i % 1400 AS TEXT), i FROM t ORDER BY i DESC ON CONFLICT DO NOTHING'));
+    expect(await world.client.keyspace('c').get('0')).toMatchObject({ value: { i: 1400 } });
   });
 });
 
@@ -632,7 +641,7 @@ it('says why a statement that is too large cannot be divided', FULL_SCALE_ONLY, 
         'cannot run in batches, because it has OFFSET',
       ],
       ['DISTINCT e, 1 FROM t, UNNEST(tags) AS e', 'cannot run in batches, because it has DISTINCT'],
-      ['e, 1 FROM t, UNNEST(tags) AS e', 'the row "k1003" of "t" is too much for a batch'],
+      ['e, 1 FROM t, UNNEST(tags) AS e', 'one row needs more than the limit'],
     ]) {
       const message = await world.migrate(copy(rest)).catch(String);
       expect(message).toContain(reason);

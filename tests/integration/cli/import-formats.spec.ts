@@ -265,3 +265,9 @@ it('says whether an existing row differs in its value, its content type or its e
     'another expiry',
   ]);
 });
+
+it('says that a query omits a value that is not JSON', async () => {
+  await holdfast('put', 'a', 'plain text', '-k', keyspace);
+  const { err } = await holdfast('query', `SELECT * FROM ${keyspace}`, '--format', 'ndjson');
+  expect(err).toContain('omits the values that are not JSON (1)');
+});

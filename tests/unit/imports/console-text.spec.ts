@@ -63,3 +63,9 @@ it('exports no formula from the console, in a key, a name or a value', async () 
     }),
   );
 });
+
+it('says that the CSV of the console lacks the values that are not JSON', () => {
+  const rows = ['{"_key":"a","_value":{}}', '{"_key":"b"}'];
+  expect(toCsv(rows).remarks.at(0)).toMatch(/not JSON \(1\).*holdfast export/);
+  expect(toCsv(rows.slice(0, 1)).remarks).toEqual([]);
+});

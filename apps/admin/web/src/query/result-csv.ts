@@ -6,14 +6,20 @@ export function toCsv(texts: readonly string[]): {
   readonly text: string;
   readonly remarks: readonly string[];
 } {
-  const spread = toGrid(texts);
+  const [plain, spread] = [toGrid(texts, false), toGrid(texts)];
   // An import would keep the prefix that tells a field from the columns `_key` and `_value`.
-  const { columns, rows } = spread.columns.some((name) => name.startsWith('_value.'))
-    ? toGrid(texts, false)
-    : spread;
+  const { columns, rows } = spread.columns.some((name) => name.startsWith('_value.')) ? plain : spread;
   const csv = new CsvWriter(columns);
   const text = csv.formatHeader() + rows.map((row) => csv.formatValues(row)).join('');
   if (!text.isWellFormed())
     throw new Error('A text has a lone surrogate, which CSV cannot represent. Export JSON.');
-  return { text, remarks: csv.listRemarks() };
+  const omitted =
+    plain.columns.join() === '_key,_value' ? plain.rows.filter(([, value]) => value === undefined).length : 0;
+  const remarks =
+    omitted === 0
+      ? []
+      : [
+          `The result omits the values that are not JSON (${omitted}), so an import cannot restore their rows. holdfast export writes them.`,
+        ];
+  return { text, remarks: [...remarks, ...csv.listRemarks(omitted > 0)] };
 }

@@ -374,7 +374,7 @@ describe('denials', () => {
     expect(await find('request_id=(redacted)')).toHaveLength(1);
   });
 
-  it('records one denial for a statement whose rows are not writable, although its response is no error', async () => {
+  it('records one denial for a statement whose rows are not writable', async () => {
     await send('POST /v1/keyspaces', { name: 'shared' });
     for (const key of ['a', 'b']) await send(`PUT /v1/keyspaces/shared/keys/${key}`, { n: 1 });
     const { key: token } = await createKey([

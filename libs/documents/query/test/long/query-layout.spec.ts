@@ -118,8 +118,14 @@ it('finishes an UPDATE whose first revision has left the retention window', asyn
   await simulated.settle(
     client.keyspace('default').setMany(['a', 'b', 'c'].map((key) => [key, { u: 0 }] as const)),
   );
-  const request = { text: 'UPDATE "default" SET u = u + 1 WHERE TRUE', parameters: [], rowsMax: 2 };
+  const request = {
+    text: 'UPDATE "default" SET u = u + 1 WHERE TRUE',
+    parameters: [],
+    rowsMax: 2,
+    atomic: false,
+  };
   const { cursor } = await simulated.settle(client.statements.page(request));
+  expect(cursor).toBeDefined();
   await simulated.pass(2_000);
   expect(await simulated.settle(client.statements.page({ ...request, cursor }))).not.toHaveProperty('cursor');
   expect(await simulated.settle(client.query('SELECT u FROM "default"').all())).toEqual([

@@ -160,7 +160,7 @@ describe('a row with a lease', () => {
       for (let i = 0; i < steps.length; i += 250) await world.commit('ended', steps.slice(i, i + 250));
       expect(await client.query('UPDATE ended SET m = 2 WHERE m = 1').changes()).toMatchObject({
         changed: 1000,
-        atomic: false,
+        atomic: true,
       });
       const rows = client.keyspace('ended');
       await world.commit('ended', [put('k1', { n: 1, m: 2 }, other), put('k9', { n: 9, m: 2 })]);

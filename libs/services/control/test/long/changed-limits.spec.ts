@@ -133,7 +133,7 @@ describe('a write that is repeated under its idempotency key gets its first resp
     if (isSplit) await cluster.settle(client.cluster.split('rows', 'y'));
     const commit = (idempotencyKey: string) => {
       const transaction = rows.atomic().increment('z');
-      for (let i = 0; i < 40; i++) transaction.set('k', { tags: Array.from({ length: 256 }, (_, n) => n) });
+      for (let i = 0; i < 400; i++) transaction.set('k', { tags: Array.from({ length: 256 }, (_, n) => n) });
       return cluster.settle(transaction.commit({ idempotencyKey }));
     };
     const { revision } = await commit('first');

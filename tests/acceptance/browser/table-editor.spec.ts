@@ -268,6 +268,9 @@ describe('the table of the console, in a browser', skipIf(CHROMIUM === undefined
     await tab.open('?view=data&keyspace=carts');
     await pick('carts.json.gz', gzipSync(`[{"id":"a","n":${LARGE}},{"id":"b"}]`));
     await tab.press('Import', tab.dialog);
+    await tab.seen('Nothing was written: a leaderless keyspace cannot tell which rows exist.');
+    await tab.dialog.getByLabel('Replace rows that exist').click();
+    await tab.press('Import', tab.dialog);
     await tab.seen('Done: 2 rows written, 0 refused.');
     await tab.press('Close', tab.dialog);
     await cell('a', LARGE).waitFor();

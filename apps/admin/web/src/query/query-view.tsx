@@ -27,7 +27,7 @@ import {
   readVerb,
   splitTransaction,
 } from './plan-step.ts';
-import { toCsv } from './result-csv.ts';
+import { listOmissions, toCsv } from './result-csv.ts';
 import { toJson } from './result-grid.ts';
 import { type Result, ResultPanel, type StatementResult } from './result-panel.tsx';
 import { appendPage, fetchAllRows, fetchBatch, fetchList, fetchPage } from './statements.ts';
@@ -241,9 +241,12 @@ export function QueryView() {
   const save = (shown: StatementResult, format: 'csv' | 'json') =>
     attempt(async (aborted) => {
       const rows = await fetchAllRows(shown.statement, shown, aborted);
-      if (format === 'json') download('rows.json', 'application/json', toJson(rows));
-      else {
-        const csv = toCsv(rows);
+      const names = /^\s*SELECT\s+\*\s+FROM\b/i.test(shown.statement) ? ['_key', '_value'] : [];
+      if (format === 'json') {
+        download('rows.json', 'application/json', toJson(rows));
+        remarks.value = listOmissions(rows, names);
+      } else {
+        const csv = toCsv(rows, names);
         download('rows.csv', 'text/csv', csv.text);
         remarks.value = csv.remarks;
       }

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import { toCsv } from './result-csv.ts';
+import { listOmissions, toCsv } from './result-csv.ts';
 import { toGrid, toJson } from './result-grid.ts';
 
 it('gives each field of SELECT * a column, and keeps fields named _key and _value apart', () => {
@@ -42,4 +42,11 @@ it.each([
   ['a-b, "c"', `"a-b, ""c"""`],
 ])('writes the text %j to CSV without a formula, as a name and as a value', (text, field) => {
   expect(toCsv([JSON.stringify({ [text]: text })]).text).toBe(`\uFEFF${field}\n${field}\n`);
+});
+
+it('says that an export of whole rows lacks the values that are not JSON', () => {
+  const [plain, document] = ['{"_key":"a"}', '{"_key":"b","_value":{}}'];
+  expect(listOmissions([plain, document], [])).toEqual([expect.stringContaining('not JSON (1)')]);
+  expect(listOmissions([plain], ['_key', '_value'])).toHaveLength(1);
+  expect([listOmissions([plain], []), listOmissions([document], [])]).toEqual([[], []]);
 });

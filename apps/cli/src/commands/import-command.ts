@@ -161,17 +161,7 @@ async function importFiles(files: readonly string[], options: ImportOptions, out
         `${formatField(name)} is read as text. To read it as numbers, choose --decimal . or --decimal ,`,
       );
   }
-  const {
-    generateKeys,
-    null: nullMarker,
-    delimiter,
-    encoding,
-    decimal,
-    skipLines,
-    quotes,
-    trim,
-    unescapeFormulas,
-  } = options;
+  const { generateKeys } = options;
   const target = {
     keyspace,
     keyspaceId: described?.id,
@@ -183,14 +173,14 @@ async function importFiles(files: readonly string[], options: ImportOptions, out
     isMongoDb: format === 'mongodb' || undefined,
     key,
     generateKeys,
-    nullMarker,
-    delimiter,
-    encoding,
-    decimal,
-    skipLines,
-    quotes,
-    trim,
-    unescapeFormulas,
+    nullMarker: options.null,
+    delimiter: options.delimiter,
+    encoding: options.encoding,
+    decimal: options.decimal,
+    skipLines: options.skipLines,
+    quotes: options.quotes,
+    trim: options.trim,
+    unescapeFormulas: options.unescapeFormulas,
     columns: source.columns,
   };
   const checkpoint = isResumable ? new ImportCheckpoint(file, target, reading) : undefined;

@@ -28,7 +28,7 @@ const GROUPS: Readonly<Record<string, readonly Module[]>> = {
     ['schedule', async () => (await import('./commands/schedule-commands.ts')).addScheduleCommands],
     ['feed', async () => (await import('./commands/feed-commands.ts')).addFeedCommands],
     ['webhook', async () => (await import('./commands/webhook-commands.ts')).addWebhookCommands],
-    ['lock elect', async () => (await import('./commands/lock-commands.ts')).addLockCommands],
+    ['lock holders elect', async () => (await import('./commands/lock-commands.ts')).addLockCommands],
     ['rate-limit', async () => (await import('./commands/rate-limit-commands.ts')).addRateLimitCommands],
   ],
   'Access:': [

@@ -52,6 +52,12 @@ class Tools:
         return int(httpx.get(url, headers=headers, timeout=None, trust_env=False).json().get("waiting", -1))
 
 
+def lock_holder(keyspace: str, name: str) -> object:
+    url = f"{os.environ['GATEWAY_URL']}/v1/keyspaces/{keyspace}/locks/{name}"
+    headers = {"authorization": f"Bearer {os.environ['TOKEN']}"}
+    return httpx.get(url, headers=headers, timeout=None, trust_env=False).json()["holders"][0].get("holder")
+
+
 def post_json(path: str, text: str) -> None:
     """Sends JSON that the client cannot produce."""
     headers = {"authorization": f"Bearer {os.environ['TOKEN']}", "content-type": "application/json"}

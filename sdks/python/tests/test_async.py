@@ -8,6 +8,7 @@ import math
 import os
 import re
 import secrets
+import socket
 import ssl
 import time
 from collections.abc import AsyncIterator
@@ -19,7 +20,7 @@ from typing import Any
 import pytest
 import support
 from opentelemetry import trace
-from support import PATIENCE_MS, AsyncTools, Proxy, fails, impostor, raw_server
+from support import PATIENCE_MS, AsyncTools, Proxy, fails, impostor, lock_holder, raw_server
 
 from holdfast_kv import (
     BYTES,
@@ -923,6 +924,22 @@ async def test_a_response_that_ends_within_its_header_is_no_empty_value() -> Non
     with raw_server(head, whole[:-1], whole) as url:
         async with connect(url) as db:
             assert await read(db.keyspace("k", TEXT), "k") == "value"
+
+
+async def test_a_lock_names_its_holder(db: AsyncClient, keys: Keys, proxy: Proxy) -> None:
+    async with (
+        await db.lock("default", keyspace=keys.name),
+        await db.lock("own", keyspace=keys.name, holder="cron"),
+    ):
+        assert lock_holder(keys.name, "default") == f"{socket.gethostname()}:{os.getpid()}"
+        assert lock_holder(keys.name, "own") == "cron"
+    # Like a gateway of 0.1.0, this one then refuses an unknown member.
+    proxy.rewrites = lambda data: re.sub(rb'"holder":".', b'"holder_":"', data)
+    async with connect(proxy.url, token=os.environ["TOKEN"]) as far:
+        async with await far.lock("old", keyspace=keys.name):
+            assert lock_holder(keys.name, "old") is None
+        with fails("HF_BAD_REQUEST"):
+            await far.lock("old", keyspace=keys.name, holder="cron")
 
 
 async def test_a_lock_that_cannot_be_withdrawn_may_be_held(db: AsyncClient, keys: Keys, proxy: Proxy) -> None:

@@ -59,11 +59,12 @@ beforeAll(() => {
     'lines = generated[f"0002_change_{name}.sql"].splitlines(True)\n' +
       '    return "".join(line for line in lines if not line.startswith("-- based-on:"))',
   );
-  // The pages show whole responses, and those of queries have gained a member.
+  // The pages show whole responses, and those of queries and locks have gained members.
   edit(
     'tests/framework/page-output.ts',
     'const compact = output\n',
-    String.raw`const compact = output.replaceAll(/,"columns":\[.*?\]/g, '')` + '\n',
+    String.raw`const compact = output.replaceAll(/,"columns":\[.*?\]|,"principal":"root","requested_at_ms":\d+/g, '')` +
+      '\n',
   );
 });
 

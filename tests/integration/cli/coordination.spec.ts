@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { tmpdir } from 'node:os';
+import { hostname, tmpdir } from 'node:os';
 import type { Client } from '@holdfast/client';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
@@ -78,6 +78,37 @@ describe('lock', () => {
     expect((await command(['lock', 'cli/shared', ...args], overHttp())).code).toBe(code);
     expect(await inspect('cli/shared')).toMatchObject({ holders: [{}], waiting: 0 });
   });
+});
+
+it('holders names who holds a lock and who waits for it, by default with host and process', async () => {
+  const holding = await startHolding(
+    'lock',
+    'cli/named',
+    '--holder',
+    'nightly',
+    '--',
+    'sh',
+    '-c',
+    'echo; exec sleep 600',
+  );
+  const waiting = db.lock('cli/named');
+  await expect.poll(() => inspect('cli/named')).toMatchObject({ waiting: 1 });
+  const { out } = await command(['holders', 'cli/named'], overHttp());
+  const rest = [expect.stringMatching(/^\d{4}-.*Z$/), 'exclusive', expect.stringMatching(/^\d+$/)];
+  expect(
+    out
+      .trimEnd()
+      .split('\n')
+      .map((line) => line.split('\t')),
+  ).toEqual([
+    ['holds', 'nightly', 'root', ...rest],
+    ['waits', `${hostname()}:${process.pid}`, '-', ...rest],
+  ]);
+  holding.process.kill();
+  await (await waiting).release();
+  expect((await command(['holders', 'cli/named', '--json'], overTcp())).out).toBe(
+    '{"holders":[],"waiting":0}\n',
+  );
 });
 
 it('elect leads until it is interrupted, and shows the leader', FULL_SCALE_ONLY, async () => {

@@ -1,7 +1,7 @@
 import type { Client } from '@holdfast/client';
 import { utf8 } from '@holdfast/io';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
-import { OpKind } from '@holdfast/wire';
+import { OpKind, wallMsOfRevision } from '@holdfast/wire';
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { WAIT_MS_MAX, sharedProcess, type LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { Http, keyPath, parseBody } from '../../framework/http.ts';
@@ -67,11 +67,24 @@ describe('the routes', () => {
 
   it('grant a lock with any name to one holder, and fence every kind of write', async () => {
     const lock = 'locks/jobs/4%20%C3%A9:x';
-    const { token } = await root(`POST ${lock}:acquire`, { ttl_ms: LONG_MS, value: { pid: 1 } });
+    const { token } = await root(`POST ${lock}:acquire`, {
+      ttl_ms: LONG_MS,
+      value: { pid: 1 },
+      holder: 'web-1',
+    });
     expect(await root(`POST ${lock}:acquire`)).toMatchObject({ status: 409, code: 'HF_LOCK_BUSY' });
     expect(await root(`GET ${lock}`)).toEqual({
       status: 200,
-      holders: [{ token, mode: 'exclusive', value: { pid: 1 } }],
+      holders: [
+        {
+          token,
+          mode: 'exclusive',
+          value: { pid: 1 },
+          holder: 'web-1',
+          principal: 'root',
+          requested_at_ms: wallMsOfRevision(token),
+        },
+      ],
       waiting: 0,
     });
     expect(await root('GET elections/jobs/4%20%C3%A9:x')).toMatchObject({ holders: [] });
@@ -383,7 +396,15 @@ describe('a waiting request', () => {
       );
       const { token } = await coordination.acquire({ ...election, value: '"a"' });
       for (const { holders } of await Promise.all(observers))
-        expect(holders).toEqual([{ token, mode: 'exclusive', value: '"a"' }]);
+        expect(holders).toEqual([
+          {
+            token,
+            mode: 'exclusive',
+            value: '"a"',
+            principal: 'root',
+            requestedAtMs: wallMsOfRevision(token),
+          },
+        ]);
     },
   );
 });

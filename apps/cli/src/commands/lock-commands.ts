@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import type { Election, HoldOptions, Lock } from '@holdfast/client';
+import { type LockState, toJsonForm } from '@holdfast/coordination';
 import { formatField } from '@holdfast/io';
 import { type Command, Option } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
@@ -14,6 +15,7 @@ const KILL_AFTER_SHARE = 0.05;
 
 interface HoldingOptions extends ConnectionOptions {
   readonly keyspace: string;
+  readonly holder?: string;
   readonly ttl?: number;
   readonly wait?: number;
   readonly try?: boolean;
@@ -22,6 +24,10 @@ interface LockOptions extends HoldingOptions {
   readonly shared?: boolean;
   readonly permits?: number;
 }
+interface HoldersOptions extends ConnectionOptions {
+  readonly keyspace: string;
+  readonly election?: boolean;
+}
 interface ElectOptions extends HoldingOptions {
   readonly observe?: boolean;
   readonly limit?: number;
@@ -29,7 +35,7 @@ interface ElectOptions extends HoldingOptions {
 
 const count = wholeNumber(1, Number.MAX_SAFE_INTEGER);
 
-/** `lock` and `elect`. */
+/** `lock`, `holders` and `elect`. */
 export function addLockCommands(program: Command, output: Output): void {
   holds(program.command('lock'))
     .usage('[options] <name> -- <command...>')
@@ -45,6 +51,19 @@ export function addLockCommands(program: Command, output: Output): void {
       await hold((how) => client.lock(name, { ...how, keyspace, mode, permits }), command, options, output);
     });
 
+  connectionOptions(program.command('holders'))
+    .argument('<name>', 'the name of the lock')
+    .option('-k, --keyspace <name>', 'keyspace', 'default')
+    .option('--election', 'show the leader and the candidates of an election')
+    .description('show who holds a lock, and who waits for it')
+    .action(async (name: string, options: HoldersOptions) => {
+      const { keyspace, election: isElection } = options;
+      await using client = await openClient(options);
+      const state = await client.coordination.inspectLock({ keyspace, name, isElection });
+      if (options.json === true) output.line(toJsonForm(state).replaceAll(/[\r\n]/g, ' '));
+      else printHolders(state, output);
+    });
+
   holds(program.command('elect'))
     .usage('[options] <name> [value] [-- <command...>]')
     .argument('<name>', 'the name of the election')
@@ -58,8 +77,11 @@ export function addLockCommands(program: Command, output: Output): void {
         const { keyspace, observe = false, limit } = options;
         if (value !== undefined && observe) throw new UsageError('--observe takes no value and no command');
         if (limit !== undefined && !observe) throw new UsageError('--limit needs --observe');
-        if (value === undefined && (options.ttl ?? options.wait ?? options.try) !== undefined)
-          throw new UsageError('--ttl, --wait and --try need a value to campaign with');
+        if (
+          value === undefined &&
+          (options.holder ?? options.ttl ?? options.wait ?? options.try) !== undefined
+        )
+          throw new UsageError('--holder, --ttl, --wait and --try need a value to campaign with');
         await using client = await openClient(options);
         const election = client.election(name, { keyspace });
         if (value === undefined) await showLeaders(election, options, output);
@@ -71,6 +93,7 @@ export function addLockCommands(program: Command, output: Output): void {
 function holds(command: Command): Command {
   return connectionOptions(command)
     .option('-k, --keyspace <name>', 'keyspace', 'default')
+    .option('--holder <name>', 'the name that operators see (default: host:pid)')
     .option('--ttl <time>', 'how long it outlasts a crash of this process (default: 10s)', duration)
     .option('--wait <time>', 'give up after this time (default: never)', duration)
     .addOption(new Option('--try', 'give up at once if it is taken').conflicts('wait'));
@@ -80,12 +103,12 @@ function holds(command: Command): Command {
 async function hold(
   acquire: (options: HoldOptions) => Promise<Lock>,
   command: readonly string[],
-  { ttl: ttlMs = TTL_MS_DEFAULT, wait, try: isTry, json }: HoldingOptions,
+  { holder, ttl: ttlMs = TTL_MS_DEFAULT, wait, try: isTry, json }: HoldingOptions,
   output: Output,
 ): Promise<void> {
   using interrupt = catchSignals();
   const { signal } = interrupt;
-  await using lock = await acquire({ ttlMs, waitMs: isTry === true ? 0 : wait, signal }).catch(
+  await using lock = await acquire({ holder, ttlMs, waitMs: isTry === true ? 0 : wait, signal }).catch(
     (error: unknown) => {
       if (!signal.aborted) throw error;
       return undefined;
@@ -103,6 +126,17 @@ async function hold(
     if (!ended.aborted) await once(ended, 'abort');
     if (lock.signal.aborted) throw lockLost('while this candidate was the leader');
   }
+}
+
+function printHolders({ holders, waiters = [], waiting }: LockState, output: Output): void {
+  for (const [state, requests] of Object.entries({ holds: holders, waits: waiters })) {
+    for (const { holder = '-', principal = '-', requestedAtMs: atMs, mode, token } of requests) {
+      const time = atMs === undefined ? '-' : new Date(atMs).toISOString();
+      output.line([state, formatField(holder), formatField(principal), time, mode, token].join('\t'));
+    }
+  }
+  if (holders.length === 0) output.note('Nobody holds it.');
+  if (waiting > waiters.length) output.note(`${waiting - waiters.length} more are waiting.`);
 }
 
 async function showLeaders(

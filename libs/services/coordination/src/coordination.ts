@@ -66,6 +66,8 @@ export interface RequestOptions
   readonly permittedQueue?: string | undefined;
   /** For gateways: who gets the schedule or the feed that the request puts. */
   readonly owner?: Owner | undefined;
+  /** For gateways: the id of the caller, which a request for a lock records. */
+  readonly principal?: string | undefined;
 }
 
 /** Charges a receive for its messages, and for their acknowledgements in advance. */

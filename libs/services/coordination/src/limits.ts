@@ -4,7 +4,7 @@ import { badRequest, HoldfastError } from '@holdfast/wire';
 
 const HOUR_MS = 60 * 60 * 1000;
 
-/** The name of a lock, an election, a queue, a rate limit or a message group, and a deduplication id, in bytes of UTF-8. */
+/** The name of a lock, an election, a queue, a rate limit, a holder or a message group, and a deduplication id, in bytes of UTF-8. */
 export const NAME_BYTES_MAX = 255;
 /** The wait of one request for a lock, a leader or a message, in milliseconds. */
 export const WAIT_MS_MAX = 5 * 60 * 1000;
@@ -20,6 +20,8 @@ export const LEASE_KEYS_MAX = 1000;
 export const LEASE_KEY_BYTES_MAX: number = 256 * 1024;
 /** Requests that hold or wait for one lock. */
 export const LOCK_REQUESTS_MAX = 1000;
+/** The waiting requests that the state of a lock describes. Every observer of an election reads them. */
+export const LOCK_WAITERS_LISTED_MAX = 20;
 /** The value of a lock or of a candidate, in bytes. */
 export const LOCK_VALUE_BYTES_MAX = 4096;
 /** Messages that one request enqueues, receives, acknowledges or redrives, and the fences of a transaction. */

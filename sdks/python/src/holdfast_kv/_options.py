@@ -262,6 +262,8 @@ class RateOptions(CallOptions, generated.Rate):
 class HoldOptions(CallOptions, total=False):
     ttl_ms: int | None
     """How long the lock outlasts a holder that has crashed: 500 to a day. Defaults to 10,000."""
+    holder: str | None
+    """The name under which operators see this holder, up to 255 bytes. Defaults to `host:pid`."""
 
 
 class LockOptions(HoldOptions, total=False):

@@ -81,7 +81,10 @@ export class CallerCoordination implements Coordination {
     this.#inner.inspectLock(this.#permit('read', named), this.#bind(options));
 
   readonly acquire: Coordination['acquire'] = async (named, options) =>
-    this.#inner.acquire(this.#permit('write', named), this.#bind(options));
+    this.#inner.acquire(this.#permit('write', named), {
+      ...this.#bind(options),
+      principal: this.#caller.principal.id,
+    });
 
   readonly renewLock: Coordination['renewLock'] = async (named, options) =>
     this.#inner.renewLock(this.#permit('write', named), this.#bind(options));

@@ -1,4 +1,4 @@
-import { LOCK_REQUESTS_MAX } from '@holdfast/coordination';
+import { LOCK_REQUESTS_MAX, LOCK_WAITERS_LISTED_MAX, NAME_BYTES_MAX } from '@holdfast/coordination';
 import { z } from 'zod';
 import {
   integerText,
@@ -24,6 +24,12 @@ export const campaignSchema = z.strictObject({
       'Unique for each acquisition, like a UUID. A repetition with the same id continues the first request. With `wait_ms`, the request keeps its place after the wait, until it is released by this id, is repeated without `wait_ms`, or its lease ends.',
     ),
   value: jsonTextSchema.optional().describe('JSON of at most 4 KiB that describes the holder to others.'),
+  holder: z
+    .string()
+    .min(1)
+    .max(NAME_BYTES_MAX)
+    .optional()
+    .describe('A name for operators, such as the host and the process.'),
 });
 
 export const acquireSchema = campaignSchema.extend({
@@ -70,9 +76,29 @@ export const releasedSchema = z.object({
   released: z.boolean().describe('False if the request had already ended.'),
 });
 
+const requestSchema = z.object({
+  token: z.int(),
+  mode: modeSchema,
+  holder: z.string().optional().describe('The name that it has given itself.'),
+  principal: z
+    .string()
+    .optional()
+    .describe(
+      '`root`, the id of an API key, or the name of another principal. Absent for a client of the data nodes.',
+    ),
+  requested_at_ms: z
+    .int()
+    .optional()
+    .describe('When it has asked for the lock, in milliseconds since 1970. Absent from gateways of 0.1.0.'),
+});
+
 export const lockStateSchema = z.object({
   holders: z
-    .array(z.object({ token: z.int(), mode: modeSchema, value: jsonTextSchema.optional() }))
+    .array(requestSchema.extend({ value: jsonTextSchema.optional() }))
     .describe('In the order of their tokens. An election has at most one, which is its leader.'),
   waiting: z.int().describe('The number of requests that wait.'),
+  waiters: z
+    .array(requestSchema)
+    .optional()
+    .describe(`The first ${LOCK_WAITERS_LISTED_MAX} of them, in their order. Absent if none waits.`),
 });

@@ -1806,10 +1806,27 @@ export type GetLockResult = {
     readonly holders: ReadonlyArray<{
         readonly token: number;
         readonly mode: 'exclusive' | 'shared' | 'counting';
+        /** The name that it has given itself. */
+        readonly holder?: string | undefined;
+        /** `root`, the id of an API key, or the name of another principal. Absent for a client of the data nodes. */
+        readonly principal?: string | undefined;
+        /** When it has asked for the lock, in milliseconds since 1970. Absent from gateways of 0.1.0. */
+        readonly requested_at_ms?: number | undefined;
         readonly value?: unknown | undefined;
     }>;
     /** The number of requests that wait. */
     readonly waiting: number;
+    /** The first 20 of them, in their order. Absent if none waits. */
+    readonly waiters?: ReadonlyArray<{
+        readonly token: number;
+        readonly mode: 'exclusive' | 'shared' | 'counting';
+        /** The name that it has given itself. */
+        readonly holder?: string | undefined;
+        /** `root`, the id of an API key, or the name of another principal. Absent for a client of the data nodes. */
+        readonly principal?: string | undefined;
+        /** When it has asked for the lock, in milliseconds since 1970. Absent from gateways of 0.1.0. */
+        readonly requested_at_ms?: number | undefined;
+    }> | undefined;
 };
 
 export type AcquireLockBody = {
@@ -1823,6 +1840,8 @@ export type AcquireLockBody = {
     readonly request_id?: string | undefined;
     /** JSON of at most 4 KiB that describes the holder to others. */
     readonly value?: unknown | undefined;
+    /** A name for operators, such as the host and the process. */
+    readonly holder?: string | undefined;
     /** Default `exclusive`. Holders of a `shared` lock exclude only other modes. */
     readonly mode?: 'exclusive' | 'shared' | 'counting' | undefined;
     /** The most holders. Required with the mode `counting`, and only then. From 1 to 1,000. */
@@ -1872,10 +1891,27 @@ export type GetElectionResult = {
     readonly holders: ReadonlyArray<{
         readonly token: number;
         readonly mode: 'exclusive' | 'shared' | 'counting';
+        /** The name that it has given itself. */
+        readonly holder?: string | undefined;
+        /** `root`, the id of an API key, or the name of another principal. Absent for a client of the data nodes. */
+        readonly principal?: string | undefined;
+        /** When it has asked for the lock, in milliseconds since 1970. Absent from gateways of 0.1.0. */
+        readonly requested_at_ms?: number | undefined;
         readonly value?: unknown | undefined;
     }>;
     /** The number of requests that wait. */
     readonly waiting: number;
+    /** The first 20 of them, in their order. Absent if none waits. */
+    readonly waiters?: ReadonlyArray<{
+        readonly token: number;
+        readonly mode: 'exclusive' | 'shared' | 'counting';
+        /** The name that it has given itself. */
+        readonly holder?: string | undefined;
+        /** `root`, the id of an API key, or the name of another principal. Absent for a client of the data nodes. */
+        readonly principal?: string | undefined;
+        /** When it has asked for the lock, in milliseconds since 1970. Absent from gateways of 0.1.0. */
+        readonly requested_at_ms?: number | undefined;
+    }> | undefined;
 };
 
 export type CampaignBody = {
@@ -1889,6 +1925,8 @@ export type CampaignBody = {
     readonly request_id?: string | undefined;
     /** JSON of at most 4 KiB that describes the holder to others. */
     readonly value?: unknown | undefined;
+    /** A name for operators, such as the host and the process. */
+    readonly holder?: string | undefined;
 };
 
 export type CampaignResult = {

@@ -77,6 +77,8 @@ export interface ClientParts {
   readonly statements: StatementRunner;
   readonly lists: ListRunner;
   readonly coordination: Coordination;
+  /** The default name of the holders of its locks. */
+  readonly defaultHolder?: string | undefined;
   /** The client acts for other callers, and has no flow control. */
   readonly isProxy?: boolean | undefined;
   /** No call may wait for another one (ADR 0176). */
@@ -125,7 +127,7 @@ export class Client {
         : new FlowControlledTransport(parts.transport, random, parts.observer);
     const statements = controlStatements(transport, parts.statements);
     this.#transport = transport;
-    this.#session = new Session(coordination, transport.clock, random);
+    this.#session = new Session(coordination, transport.clock, random, parts.defaultHolder);
     // The transactions of one instance take turns after a conflict.
     const shared = isolatesCalls ? undefined : new InteractiveTransactions(transport, random);
     this.#getInteractions = () => shared ?? new InteractiveTransactions(transport, random);

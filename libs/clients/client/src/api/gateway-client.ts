@@ -37,7 +37,7 @@ export class GatewayClient extends Client {
   readonly migrations: Migrations;
 
   /** Use `connect` or `open`. @internal */
-  constructor(options: RestOptions) {
+  constructor(options: RestOptions, defaultHolder?: string) {
     const { clock, random, isolatesCalls } = options;
     // Proxies may repeat any write when its connection ends, so each one needs a key.
     const rest = new RestTransport(
@@ -51,6 +51,7 @@ export class GatewayClient extends Client {
       transport: rest,
       random,
       isolatesCalls,
+      defaultHolder,
       cluster: checked<Cluster>(new RestCluster(clock, adminRoutes), CLUSTER),
       keyspaces: checked<Keyspaces>(new RestKeyspaces(adminRoutes), KEYSPACES),
       indexes: checked<Indexes>(new RestIndexes(adminRoutes), INDEXES),

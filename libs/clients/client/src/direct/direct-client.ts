@@ -93,7 +93,8 @@ export class DirectClient extends Client {
   readonly #lists: ListTransactions;
   readonly #isProxy: boolean;
 
-  constructor(options: ClientOptions) {
+  /** @param defaultHolder the name under which it holds locks, unless a call gives one */
+  constructor(options: ClientOptions, defaultHolder?: string) {
     const { clock, random } = options;
     const { transport, coordinator, keyspaceAdmin, schemas } = createPipeline(options);
     const uniqueIndexes = new UniqueIndexReader(transport);
@@ -130,6 +131,7 @@ export class DirectClient extends Client {
       coordination: coordinator,
       observer: options.observer,
       isProxy: options.proxy,
+      defaultHolder,
     });
     this.replicas = checked(new Replicas(transport), REPLICAS);
     this.#schemaAdmin = schemaAdmin;

@@ -7,7 +7,7 @@ import { badRequest } from '@holdfast/wire';
 import type { Client } from '../api/client.ts';
 import type { GatewayClient } from '../api/gateway-client.ts';
 import { parseGateways, parseTarget } from '../api/target.ts';
-import { realPlatform, type TlsIdentity } from './platform.ts';
+import { nameProcess, realPlatform, type TlsIdentity } from './platform.ts';
 import type { ConnectOptions, TlsOptions } from './connect-options.ts';
 import { DirectClient } from '../direct/direct-client.ts';
 import { resolveTarget } from './environment.ts';
@@ -77,14 +77,17 @@ function openNodes(target: string, { tls, token, ...options }: ConnectOptions): 
     auditOrigin = () => ({ actor: { type: 'client' }, process: agent }),
   } = options;
   const given = Object.fromEntries(Object.entries(options).filter(([, value]) => value !== undefined));
-  return new DirectClient({
-    ...realPlatform(toIdentity(tls)),
-    ...given,
-    ...(typeof token === 'function' ? { currentToken: token } : { token }),
-    seeds: parseTarget(target),
-    exactlyOnce,
-    auditOrigin,
-  });
+  return new DirectClient(
+    {
+      ...realPlatform(toIdentity(tls)),
+      ...given,
+      ...(typeof token === 'function' ? { currentToken: token } : { token }),
+      seeds: parseTarget(target),
+      exactlyOnce,
+      auditOrigin,
+    },
+    nameProcess(),
+  );
 }
 
 function toIdentity(tls: TlsOptions | undefined): TlsIdentity | undefined {

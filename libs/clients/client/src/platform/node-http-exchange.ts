@@ -21,7 +21,7 @@ import type { TlsOptions } from './connect-options.ts';
 import { CONNECT_MS_MAX, type Connecting, connecting, toHead, readBody } from './http-parts.ts';
 import { NodeHttpStream } from './http-stream.ts';
 import type { Runtime } from './open-gateways.ts';
-import { createClock, createRandom } from './platform.ts';
+import { createClock, createRandom, nameProcess } from './platform.ts';
 
 /** Most connections to one gateway; further requests wait. */
 const CONNECTIONS_MAX = 64;
@@ -42,6 +42,7 @@ export interface NodeHttpOptions {
 export const NODE_RUNTIME: Runtime = {
   createClock,
   createRandom,
+  nameProcess,
   createExchange: (origin, clock, tls) => new NodeHttpExchange(origin, clock, { tls }),
   hasRequestScopes: false,
 };

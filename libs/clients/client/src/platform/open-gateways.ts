@@ -11,6 +11,8 @@ export interface Runtime {
   readonly createClock: () => Clock;
   readonly createRandom: () => Random;
   readonly createExchange: (origin: URL, clock: Clock, tls: TlsOptions | undefined) => HttpExchange;
+  /** Absent where programs know neither their host nor their process. */
+  readonly nameProcess?: () => string | undefined;
   /** Timers, promises and connections belong to the incoming request that has created them, and end with it (ADR 0176). */
   readonly hasRequestScopes: boolean;
 }
@@ -38,5 +40,8 @@ export function openGateways(
   });
   const http = each.length === 1 ? each[0] : new GatewayList(each, clock);
   const isolatesCalls = runtime.hasRequestScopes && !pipelining;
-  return new GatewayClient({ http, clock, random, observer, token, deadlineMs, traceparent, isolatesCalls });
+  return new GatewayClient(
+    { http, clock, random, observer, token, deadlineMs, traceparent, isolatesCalls },
+    runtime.nameProcess?.(),
+  );
 }

@@ -1,3 +1,4 @@
+import { hostname } from 'node:os';
 import { extname } from 'node:path';
 import { execArgv } from 'node:process';
 import { Worker } from 'node:worker_threads';
@@ -16,6 +17,11 @@ export interface Platform {
 
 export function createClock(): Clock {
   return new SystemClock();
+}
+
+/** `host:pid`. Undefined in Deno, which would ask for a permission to read the name of the host. */
+export function nameProcess(): string | undefined {
+  return 'Deno' in globalThis ? undefined : `${hostname()}:${process.pid}`;
 }
 
 export function createRandom(): Random {

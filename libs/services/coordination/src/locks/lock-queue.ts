@@ -1,5 +1,7 @@
 import type { LockName } from '@holdfast/transport';
+import { wallMsOfRevision } from '@holdfast/wire';
 import type { LockMode, LockState } from '../coordination.ts';
+import { LOCK_WAITERS_LISTED_MAX } from '../limits.ts';
 import type { Place } from '../rows/keys.ts';
 
 /** A request for a lock. Its row is written once, and has the fencing token as its revision and at the end of its key. */
@@ -11,6 +13,10 @@ export interface LockRequest {
   /** Undefined: it has a lease of its own. */
   readonly lease: number | undefined;
   readonly value: string | undefined;
+  /** The name that the requester has given itself. Like `principal`, it is only shown, and never decides anything. */
+  readonly holder?: string | undefined;
+  /** Who has authenticated the request at a gateway. */
+  readonly principal?: string | undefined;
 }
 
 /** A stored request, with its fencing token. */
@@ -72,9 +78,17 @@ export class LockQueue {
   }
 
   get state(): LockState {
-    const holders = this.requests
-      .slice(0, this.#holders)
-      .map(({ token, mode, value }) => ({ token, mode, value }));
-    return { holders, waiting: this.requests.length - this.#holders };
+    const waiters = this.requests.slice(this.#holders, this.#holders + LOCK_WAITERS_LISTED_MAX);
+    return {
+      holders: this.requests
+        .slice(0, this.#holders)
+        .map((request) => ({ ...describeRequest(request), value: request.value })),
+      waiting: this.requests.length - this.#holders,
+      ...(waiters.length > 0 && { waiters: waiters.map(describeRequest) }),
+    };
   }
+}
+
+function describeRequest({ token, mode, holder, principal }: QueuedRequest): LockState['holders'][number] {
+  return { token, mode, holder, principal, requestedAtMs: wallMsOfRevision(token) };
 }

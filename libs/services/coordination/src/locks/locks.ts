@@ -85,7 +85,11 @@ export class Locks {
     const { clock } = call.transport;
     const beganMs = clock.monotonicMs();
     const { waitMs = 0 } = given;
-    const request = toLockRequest(given, given.requestId ?? randomHex(this.#random, 32));
+    const request = toLockRequest(
+      given,
+      given.requestId ?? randomHex(this.#random, 32),
+      call.options.principal,
+    );
     const lock = await this.#find(given, call);
     await this.#directory.openLeases(call);
     const name = `${lock.keyspace} ${lock.key}`;
@@ -472,8 +476,8 @@ async function renewOwnLease(lock: Place, token: number, call: Call): Promise<Ow
 }
 
 /** @throws HoldfastError `HF_BAD_REQUEST`, `HF_VALUE_TOO_LARGE` */
-function toLockRequest(given: AcquireRequest, id: string): LockRequest {
-  const { mode = 'exclusive', permits, lease, ttlMs, waitMs = 0, value } = given;
+function toLockRequest(given: AcquireRequest, id: string, principal: string | undefined): LockRequest {
+  const { mode = 'exclusive', permits, lease, ttlMs, waitMs = 0, value, holder } = given;
   checkRequestId(id);
   checkInteger('the wait', waitMs, 0, WAIT_MS_MAX);
   if (given.isElection === true && mode !== 'exclusive')
@@ -486,7 +490,8 @@ function toLockRequest(given: AcquireRequest, id: string): LockRequest {
   if (lease !== undefined) checkInteger('the id of a lease', lease, 1);
   if (ttlMs !== undefined) checkTtl(ttlMs);
   if (value !== undefined) checkJson('the value', value, LOCK_VALUE_BYTES_MAX);
-  return { id, mode, permits: mode === 'exclusive' ? 1 : permits, lease, value };
+  if (holder !== undefined) checkName('the name of the holder', holder);
+  return { id, mode, permits: mode === 'exclusive' ? 1 : permits, lease, value, holder, principal };
 }
 
 function checkRequestId(id: string): void {

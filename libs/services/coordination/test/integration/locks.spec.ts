@@ -32,6 +32,21 @@ describe('a lock', () => {
       expect(tokens).toEqual([...new Set(tokens)].sort((a, b) => a - b));
     }));
 
+  it('names its holder and its first waiters, and continues a request that was stored without a name', () =>
+    inCluster(async (db, world) => {
+      const request = { ...JOB, requestId: 'first', ttlMs: 60_000 };
+      const { token } = await db.coordination.acquire(request);
+      expect(await db.coordination.acquire({ ...request, holder: 'late' })).toMatchObject({ token });
+      for (let i = 0; i < 21; i++) {
+        void db.lock('job', { holder: `worker-${i}` }).catch(() => undefined);
+        await world.sleep(100);
+      }
+      const { holders, waiters = [], waiting } = await db.coordination.inspectLock(JOB);
+      expect(holders).toEqual([{ token, mode: 'exclusive', requestedAtMs: expect.any(Number) }]);
+      expect([waiting, waiters.length, waiters[0].holder]).toEqual([21, 20, 'worker-0']);
+      await expect(db.lock('other', { holder: 'a\nb' })).rejects.toMatchObject({ code: 'HF_BAD_REQUEST' });
+    }));
+
   it('admits shared holders together and counting ones up to their permits, and lets none overtake', () =>
     inCluster(async (db, world) => {
       const tries = async (name: string, ...modes: LockOptions[]): Promise<boolean[]> => {

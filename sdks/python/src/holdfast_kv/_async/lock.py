@@ -1,7 +1,9 @@
 """Locks that renew themselves. docs/guide/locks.md describes their guarantees."""
 
 import math
+import os
 import secrets
+import socket
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
@@ -162,6 +164,7 @@ async def acquire(
     ttl_ms = options.get("ttl_ms", _TTL_MS_DEFAULT)
     path = f"{name.path}:{'campaign' if name.is_election else 'acquire'}"
     body = members | present(ttl_ms=None if lease else ttl_ms, lease=lease and lease.id)
+    holder = {"holder": options.get("holder", f"{socket.gethostname()}:{os.getpid()}")}
     request_id = {"request_id": secrets.token_hex(16)}
     may_be_queued = was_busy = False
     failures = 0
@@ -189,7 +192,7 @@ async def acquire(
                 if lease is not None:
                     lease.lost.raise_if_set()
                 poll_ms = await polls.next_wait_ms()
-                request = Request("POST", path, "repeatable", options, body=body | request_id)
+                request = Request("POST", path, "repeatable", options, body=body | holder | request_id)
                 request.wait_ms = poll_ms
                 was_queued, may_be_queued = may_be_queued, True
                 try:
@@ -198,6 +201,11 @@ async def acquire(
                     )
                     return to_lock(await transport.claim(request, shape, withdraw))
                 except HoldfastError as error:
+                    # During a rolling upgrade, a gateway of 0.1.0 refuses the member.
+                    is_refused = error.code == "HF_BAD_REQUEST" and "holder" in str(error)
+                    if is_refused and holder and "holder" not in options:
+                        holder, may_be_queued = {}, was_queued
+                        continue
                     is_over = error.code == "HF_LOCK_NOT_HELD"
                     is_busy = error.code == "HF_LOCK_BUSY"
                     if is_over:

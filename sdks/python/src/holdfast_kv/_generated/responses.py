@@ -118,7 +118,20 @@ GET_LEASE: Shape = {
     "keys": [{"keyspace": str, "key?": str, "key_base64url": str}],
     "locks": [{"keyspace": str, "name": str, "is_election?": bool}],
 }
-GET_LOCK: Shape = {"holders": [{"token": int, "mode": str, "value?": object}], "waiting": int}
+GET_LOCK: Shape = {
+    "holders": [
+        {
+            "token": int,
+            "mode": str,
+            "holder?": str,
+            "principal?": str,
+            "requested_at_ms?": int,
+            "value?": object,
+        }
+    ],
+    "waiting": int,
+    "waiters?": [{"token": int, "mode": str, "holder?": str, "principal?": str, "requested_at_ms?": int}],
+}
 GET_OPERATION: Shape = {
     "operation": str,
     "outcome": str,

@@ -19,6 +19,8 @@ export interface HoldOptions {
   readonly ttlMs?: number | undefined;
   /** The lock ends with this lease, and needs no renewals of its own. */
   readonly lease?: Lease | undefined;
+  /** The name under which operators see this holder, up to 255 bytes. Default in Node.js: `host:pid`. */
+  readonly holder?: string | undefined;
   /** Longest wait in milliseconds, after which the call fails with `HF_LOCK_BUSY`. Default: until `signal` is aborted. */
   readonly waitMs?: number | undefined;
   /** Of each request, in milliseconds. Those that fail for a transient reason are repeated during the wait. */
@@ -132,7 +134,7 @@ export async function acquire(
   request: Pick<AcquireRequest, 'name' | 'isElection' | 'mode' | 'permits' | 'value'> & {
     readonly keyspace: string;
   },
-  { ttlMs, lease, waitMs = Number.POSITIVE_INFINITY, deadlineMs, signal: given }: HoldOptions,
+  { ttlMs, lease, holder, waitMs = Number.POSITIVE_INFINITY, deadlineMs, signal: given }: HoldOptions,
 ): Promise<Lock> {
   const { clock, coordination, random } = session;
   const { keyspace, name, isElection } = request;
@@ -141,12 +143,20 @@ export async function acquire(
   const { signal } = controller;
   let requestId = randomHex(random, 32);
   let mayBeQueued = false;
+  let defaultHolder = holder === undefined ? session.holder : undefined;
   try {
     for (let failures = 0; ;) {
       const sentMs = clock.monotonicMs();
       const pollMs = Math.ceil(Math.min(POLL_MS, Math.max(0, untilMs - sentMs)));
       try {
-        const poll = { ...request, ttlMs, lease: lease?.id, waitMs: pollMs, requestId };
+        const poll = {
+          ...request,
+          ttlMs,
+          lease: lease?.id,
+          waitMs: pollMs,
+          requestId,
+          holder: holder ?? defaultHolder,
+        };
         const { token, validForMs = 0 } = await session.during(
           { kind: 'wait', hasEnd: Number.isFinite(waitMs), requestId },
           () => coordination.acquire(poll, { deadlineMs, signal }),
@@ -160,6 +170,15 @@ export async function acquire(
           outcome: 'unknown',
         });
       } catch (error) {
+        // During a rolling upgrade, a gateway of 0.1.0 refuses the member.
+        if (
+          defaultHolder !== undefined &&
+          hasCode(error, 'HF_BAD_REQUEST') &&
+          /\bholder\b/.test(error.message)
+        ) {
+          defaultHolder = undefined;
+          continue;
+        }
         const hasEnded = hasCode(error, 'HF_LOCK_NOT_HELD');
         const isBusy = hasCode(error, 'HF_LOCK_BUSY');
         if (hasEnded) requestId = randomHex(random, 32);

@@ -39,11 +39,14 @@ export class Session {
   readonly coordination: Coordination;
   readonly clock: Clock;
   readonly random: Random;
+  /** The default name of the holders of locks. */
+  readonly holder: string | undefined;
   readonly activities: Set<Activity> = new Set();
   readonly #open = new Set<Controller>();
   #isClosed = false;
 
-  constructor(coordination: Coordination, clock: Clock, random: Random) {
+  constructor(coordination: Coordination, clock: Clock, random: Random, holder?: string) {
+    this.holder = holder;
     this.coordination = coordination;
     this.clock = clock;
     this.random = random;

@@ -161,8 +161,9 @@ const TransactOptions_8629 = is.object({
   signal: AbortSignalLike_a4c7,
 });
 const Lease_ae66 = is.implementing('of the type Lease', 'inspect', 'revoke');
-const LockOptions_b3a3 = is.object({
+const LockOptions_4016 = is.object({
   deadlineMs: REFINED['HoldOptions.deadlineMs'],
+  holder: is.unicode,
   keyspace: is.unicode,
   lease: Lease_ae66,
   mode: is.oneOf("counting", "exclusive", "shared"),
@@ -171,8 +172,9 @@ const LockOptions_b3a3 = is.object({
   ttlMs: is.number,
   waitMs: REFINED['HoldOptions.waitMs'],
 });
-const Omit_ed15 = is.object({
+const Omit_aa23 = is.object({
   deadlineMs: REFINED['HoldOptions.deadlineMs'],
+  holder: is.unicode,
   keyspace: is.unicode,
   lease: Lease_ae66,
   mode: is.oneOf("counting", "exclusive", "shared"),
@@ -621,7 +623,7 @@ const StatementRequest_2675 = is.object({
   transaction: TransactionState_576a,
 }, 'parameters', 'text');
 const DeliveryMeter_a49d = is.implementing('of the type DeliveryMeter', 'payForMessage', 'refundDeliveries');
-const WriteOptions_5b4a = is.object({
+const WriteOptions_e414 = is.object({
   deadlineMs: REFINED['CallOptions.deadlineMs'],
   deliveryMeter: DeliveryMeter_a49d,
   idempotencyKey: is.byteArray,
@@ -631,11 +633,12 @@ const WriteOptions_5b4a = is.object({
   meter: WriteMeter_acf4,
   owner: REFINED['Owner'],
   permittedQueue: is.unicode,
+  principal: is.unicode,
   repeatedSince: is.number,
   signal: AbortSignalLike_a4c7,
   tenant: is.number,
 });
-const RequestOptions_7678 = is.object({
+const RequestOptions_bbb5 = is.object({
   deadlineMs: REFINED['CallOptions.deadlineMs'],
   deliveryMeter: DeliveryMeter_a49d,
   leaseTenant: is.unicode,
@@ -643,11 +646,12 @@ const RequestOptions_7678 = is.object({
   meter: WriteMeter_acf4,
   owner: REFINED['Owner'],
   permittedQueue: is.unicode,
+  principal: is.unicode,
   repeatedSince: is.number,
   signal: AbortSignalLike_a4c7,
   tenant: is.number,
 });
-const RevokeOptions_91c4 = is.object({
+const RevokeOptions_510e = is.object({
   deadlineMs: REFINED['CallOptions.deadlineMs'],
   deliveryMeter: DeliveryMeter_a49d,
   leaseTenant: is.unicode,
@@ -656,11 +660,13 @@ const RevokeOptions_91c4 = is.object({
   owner: REFINED['Owner'],
   permit: is.callable,
   permittedQueue: is.unicode,
+  principal: is.unicode,
   repeatedSince: is.number,
   signal: AbortSignalLike_a4c7,
   tenant: is.number,
 });
-const AcquireRequest_b068 = is.object({
+const AcquireRequest_9ea3 = is.object({
+  holder: is.unicode,
   isElection: is.boolean,
   keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
   lease: is.number,
@@ -791,8 +797,9 @@ const RateLimitRequest_233c = is.object({
 const JsonOptions_0bc6 = is.object({
   bigint: is.boolean,
 });
-const HoldOptions_b932 = is.object({
+const HoldOptions_dadd = is.object({
   deadlineMs: REFINED['HoldOptions.deadlineMs'],
+  holder: is.unicode,
   lease: Lease_ae66,
   signal: AbortSignalLike_a4c7,
   ttlMs: is.number,
@@ -1395,8 +1402,8 @@ export const CLIENT = {
   query: throws({ statement: is.union({ string: is.unicode, object: Statement_b4fa }), parameters: is.optional(REFINED['readonly unknown[]']), options: is.optional(QueryOptions_d5a8) }),
   transact: rejects({ statements: is.arrayOf(is.union({ string: is.unicode, object: Variants_1171 })), options: is.optional(TransactOptions_8629) }),
   transaction: rejects({ perform: is.callable, options: is.optional(CallOptions_1bec) }),
-  lock: rejects({ name: is.unicode, options: is.optional(LockOptions_b3a3) }),
-  tryLock: rejects({ name: is.unicode, options: is.optional(Omit_ed15) }),
+  lock: rejects({ name: is.unicode, options: is.optional(LockOptions_4016) }),
+  tryLock: rejects({ name: is.unicode, options: is.optional(Omit_aa23) }),
   election: throws({ name: is.unicode, options: is.optional(Object_9969) }),
   queue: throws({ name: is.unicode, options: is.optional(Object_9969) }),
   rateLimit: rejects({ name: is.unicode, options: Object_096b }),
@@ -1412,47 +1419,47 @@ export const STATEMENTS = {
   page: rejects({ request: StatementRequest_2675 }),
 };
 export const COORDINATION = {
-  grantLease: rejects({ ttlMs: is.number, options: is.optional(WriteOptions_5b4a) }),
-  renewLease: rejects({ id: is.number, options: is.optional(RequestOptions_7678) }),
-  inspectLease: rejects({ id: is.number, options: is.optional(RequestOptions_7678) }),
-  revokeLease: rejects({ id: is.number, options: is.optional(RevokeOptions_91c4) }),
-  acquire: rejects({ request: AcquireRequest_b068, options: is.optional(RequestOptions_7678) }),
-  renewLock: rejects({ fence: REFINED['renewLock(fence)'], options: is.optional(RequestOptions_7678) }),
-  release: rejects({ request: ReleaseRequest_b1e1, options: is.optional(WriteOptions_5b4a) }),
-  inspectLock: rejects({ request: InspectLockRequest_eb2a, options: is.optional(RequestOptions_7678) }),
-  enqueue: rejects({ queue: Named_0e73, messages: is.arrayOf(NewMessage_0e03), options: is.optional(WriteOptions_5b4a) }),
-  receive: rejects({ request: ReceiveRequest_478a, options: is.optional(RequestOptions_7678) }),
-  extend: rejects({ delivery: Delivery_a085, visibilityMs: is.number, options: is.optional(RequestOptions_7678) }),
-  acknowledge: rejects({ delivery: Delivery_a085, options: is.optional(WriteOptions_5b4a) }),
-  retry: rejects({ request: RetryRequest_946d, options: is.optional(RequestOptions_7678) }),
-  redrive: rejects({ selection: DeadLetterSelection_1fc2, options: is.optional(RequestOptions_7678) }),
-  discard: rejects({ selection: DeadLetterSelection_1fc2, options: is.optional(RequestOptions_7678) }),
-  queueStats: rejects({ queue: Named_0e73, options: is.optional(RequestOptions_7678) }),
-  listMessages: rejects({ request: ListMessagesRequest_4e03, options: is.optional(RequestOptions_7678) }),
-  listQueues: rejects({ request: ListQueuesRequest_ba32, options: is.optional(RequestOptions_7678) }),
-  putFeed: rejects({ request: FeedRequest_80b0, options: is.optional(RequestOptions_7678) }),
-  restartFeed: rejects({ request: FeedRestart_d9f5, options: is.optional(RequestOptions_7678) }),
-  getFeed: rejects({ feed: Named_0e73, options: is.optional(RequestOptions_7678) }),
-  deleteFeed: rejects({ feed: Named_0e73, options: is.optional(RequestOptions_7678) }),
-  listFeeds: rejects({ request: ListQueuesRequest_ba32, options: is.optional(RequestOptions_7678) }),
-  cancelMessage: rejects({ message: MessageReference_32be, options: is.optional(RequestOptions_7678) }),
-  reschedule: rejects({ message: MessageReference_32be, delayMs: is.number, options: is.optional(RequestOptions_7678) }),
-  replaceMessage: rejects({ queue: Named_0e73, message: NewMessage_0e03, options: is.optional(RequestOptions_7678) }),
-  purge: rejects({ request: PurgeRequest_b406, options: is.optional(RequestOptions_7678) }),
-  putSchedule: rejects({ request: Object_ffae, options: is.optional(RequestOptions_7678) }),
-  getSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_7678) }),
-  deleteSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_7678) }),
-  pauseSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_7678) }),
-  resumeSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_7678) }),
-  runSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_7678) }),
-  listSchedules: rejects({ request: ListQueuesRequest_ba32, options: is.optional(RequestOptions_7678) }),
-  take: rejects({ request: RateLimitRequest_233c, options: is.optional(WriteOptions_5b4a) }),
-  inspectRateLimit: rejects({ request: RateLimitRequest_233c, options: is.optional(RequestOptions_7678) }),
-  resetRateLimit: rejects({ name: Named_0e73, options: is.optional(RequestOptions_7678) }),
+  grantLease: rejects({ ttlMs: is.number, options: is.optional(WriteOptions_e414) }),
+  renewLease: rejects({ id: is.number, options: is.optional(RequestOptions_bbb5) }),
+  inspectLease: rejects({ id: is.number, options: is.optional(RequestOptions_bbb5) }),
+  revokeLease: rejects({ id: is.number, options: is.optional(RevokeOptions_510e) }),
+  acquire: rejects({ request: AcquireRequest_9ea3, options: is.optional(RequestOptions_bbb5) }),
+  renewLock: rejects({ fence: REFINED['renewLock(fence)'], options: is.optional(RequestOptions_bbb5) }),
+  release: rejects({ request: ReleaseRequest_b1e1, options: is.optional(WriteOptions_e414) }),
+  inspectLock: rejects({ request: InspectLockRequest_eb2a, options: is.optional(RequestOptions_bbb5) }),
+  enqueue: rejects({ queue: Named_0e73, messages: is.arrayOf(NewMessage_0e03), options: is.optional(WriteOptions_e414) }),
+  receive: rejects({ request: ReceiveRequest_478a, options: is.optional(RequestOptions_bbb5) }),
+  extend: rejects({ delivery: Delivery_a085, visibilityMs: is.number, options: is.optional(RequestOptions_bbb5) }),
+  acknowledge: rejects({ delivery: Delivery_a085, options: is.optional(WriteOptions_e414) }),
+  retry: rejects({ request: RetryRequest_946d, options: is.optional(RequestOptions_bbb5) }),
+  redrive: rejects({ selection: DeadLetterSelection_1fc2, options: is.optional(RequestOptions_bbb5) }),
+  discard: rejects({ selection: DeadLetterSelection_1fc2, options: is.optional(RequestOptions_bbb5) }),
+  queueStats: rejects({ queue: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
+  listMessages: rejects({ request: ListMessagesRequest_4e03, options: is.optional(RequestOptions_bbb5) }),
+  listQueues: rejects({ request: ListQueuesRequest_ba32, options: is.optional(RequestOptions_bbb5) }),
+  putFeed: rejects({ request: FeedRequest_80b0, options: is.optional(RequestOptions_bbb5) }),
+  restartFeed: rejects({ request: FeedRestart_d9f5, options: is.optional(RequestOptions_bbb5) }),
+  getFeed: rejects({ feed: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
+  deleteFeed: rejects({ feed: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
+  listFeeds: rejects({ request: ListQueuesRequest_ba32, options: is.optional(RequestOptions_bbb5) }),
+  cancelMessage: rejects({ message: MessageReference_32be, options: is.optional(RequestOptions_bbb5) }),
+  reschedule: rejects({ message: MessageReference_32be, delayMs: is.number, options: is.optional(RequestOptions_bbb5) }),
+  replaceMessage: rejects({ queue: Named_0e73, message: NewMessage_0e03, options: is.optional(RequestOptions_bbb5) }),
+  purge: rejects({ request: PurgeRequest_b406, options: is.optional(RequestOptions_bbb5) }),
+  putSchedule: rejects({ request: Object_ffae, options: is.optional(RequestOptions_bbb5) }),
+  getSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
+  deleteSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
+  pauseSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
+  resumeSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
+  runSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
+  listSchedules: rejects({ request: ListQueuesRequest_ba32, options: is.optional(RequestOptions_bbb5) }),
+  take: rejects({ request: RateLimitRequest_233c, options: is.optional(WriteOptions_e414) }),
+  inspectRateLimit: rejects({ request: RateLimitRequest_233c, options: is.optional(RequestOptions_bbb5) }),
+  resetRateLimit: rejects({ name: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
 };
 export const JSON_CODEC_CALL = throws({ options: is.optional(JsonOptions_0bc6) });
 export const ELECTION = {
-  campaign: rejects({ value: is.anything, options: is.optional(HoldOptions_b932) }),
+  campaign: rejects({ value: is.anything, options: is.optional(HoldOptions_dadd) }),
   leader: rejects({ options: is.optional(CallOptions_1bec) }),
   observe: throws({ options: is.optional(Pick_d2ce) }),
 };

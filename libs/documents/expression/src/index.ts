@@ -71,6 +71,7 @@ export {
   UnnestVariable,
   VALUE_TYPES,
   type ValueType,
+  isUnchecked,
   withoutTimeCast,
 } from './program/expression.ts';
 export {

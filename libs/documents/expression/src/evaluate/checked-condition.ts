@@ -3,7 +3,13 @@
  * mismatch can have mattered, it is evaluated again with each mismatched predicate as true, and as false. So a guard such as
  * `TYPE(a) = 'number'` protects the predicates before it as well as those after it.
  */
-import { type Expression, findCollation, findElementCollation, literal } from '../program/expression.ts';
+import {
+  type Expression,
+  findCollation,
+  findElementCollation,
+  isUnchecked,
+  literal,
+} from '../program/expression.ts';
 import { findExpression, listOperands } from '../program/operands.ts';
 import { literalType } from '../program/placeholder.ts';
 import { isArray, listElements } from '../value/elements.ts';
@@ -152,7 +158,7 @@ function compileDiagnosis(
     if (isTime) {
       view.budget.charge(TIME_STEPS * (1 + others.length));
       const found = [first, ...others].find(
-        ({ operand, value }) => isUndeclared(operand) && toInstant(value) === undefined,
+        ({ operand, value }) => isUnchecked(operand) && toInstant(value) === undefined,
       );
       return found && others.length > 0 ? notTimeError(found) : undefined;
     }
@@ -251,7 +257,7 @@ function toElements(array: Found, isTime: boolean, { budget }: RowView): readonl
   if (!isArray(array.value)) return [];
   budget.charge(array.value.text.length);
   const values =
-    isTime && isUndeclared(array.operand)
+    isTime && isUnchecked(array.operand)
       ? listElements(array.value, budget)
       : Array.from(elementTypes(array.value), (type) => SAMPLES[type]);
   return values.map((value) => ({ ...array, value, isElement: true }));
@@ -281,19 +287,11 @@ function comparesTimes(part: Expression): boolean {
 function mayNote(part: Expression): boolean {
   if (part.kind === 'call') return CALL_MISMATCHES.has(part.name) || OPERAND_MISMATCHES.has(part.name);
   if (part.kind === 'arithmetic' || part.kind === 'negate') return true;
-  return comparesTimes(part) && listOperands(part).some(isUndeclared);
-}
-
-/** Neither the schema nor a cast has made it a time, and the binder has not checked it. */
-function isUndeclared(part: Expression): boolean {
-  if (part.kind === 'literal') return false;
-  // Beside a time, an undeclared alternative is taken for one.
-  const isChoice = part.kind === 'case' || (part.kind === 'call' && part.name === 'COALESCE');
-  return part.type === undefined || (isChoice && part.type === 'time');
+  return comparesTimes(part) && listOperands(part).some(isUnchecked);
 }
 
 function searchesTimes(part: Expression): boolean {
-  return part.kind === 'element' && isUndeclared(part.array) && comparesTimes(part);
+  return part.kind === 'element' && isUnchecked(part.array) && comparesTimes(part);
 }
 
 /** The binder has checked the constants that a key is compared with. */

@@ -188,6 +188,18 @@ export function findElementCollation({
   return array.type === 'time[]' ? 'time' : findCollation(operand);
 }
 
+/**
+ * Whether a value that is used as a time can be something else. A declared field can, in a row that is older than its schema.
+ * The binder has checked constants, and a cast or a function gives a time or NULL.
+ */
+export function isUnchecked(part: Expression): boolean {
+  const { kind, type } = part;
+  if (kind === 'literal') return false;
+  if (type === undefined || kind === 'path' || kind === 'member' || kind === 'variable') return true;
+  // Beside a time, an undeclared alternative is taken for one.
+  return type === 'time' && (kind === 'case' || (kind === 'call' && part.name === 'COALESCE'));
+}
+
 /** `x` for `x::timestamptz`. In the collation `time`, both have the same order. */
 export function withoutTimeCast(expression: Expression): Expression {
   return expression.kind === 'call' && expression.name === 'TIMESTAMPTZ'

@@ -11,6 +11,7 @@ import {
   valueOfJson,
 } from '@holdfast/expression';
 import { formatPath, type IndexFields } from '@holdfast/index';
+import { castToTime } from '../bind/types.ts';
 import type { FieldTypes } from '../bind/bindings.ts';
 import { bindCondition } from '../bind/field-condition.ts';
 import { QueryError } from '../language/query-error.ts';
@@ -138,7 +139,7 @@ function testValue(
   return Array.from(Map.groupBy(values, isTime), ([areTimes, some]): Expression => {
     const type = areTimes ? 'time' : undefined;
     const items = some.map((value) => literal(0, value, type));
-    return { kind: 'in', at: 0, operand: type === undefined ? operand : { ...operand, type }, items };
+    return { kind: 'in', at: 0, operand: areTimes ? castToTime(operand) : operand, items };
   });
 }
 

@@ -4,6 +4,7 @@ import {
   findCollation,
   findElementCollation,
   isNull,
+  isUnchecked,
   LikePattern,
   listConjuncts,
   MIRRORED,
@@ -78,7 +79,7 @@ const INVERSE: Readonly<Record<ComparisonOperator, ComparisonOperator>> = {
 
 /** Inside a quantifier, it precedes the names of `fields` that are about its current element. No path begins with it. */
 const ELEMENT_MARK = '@';
-/** Precedes a path that is known to be a string because a function has a result for it. That is no reason to search its index. */
+/** Precedes what only a partial index relies on, and no search: that a path is a string, say, because a function has a result for it. */
 const OPERAND_MARK = '?';
 /** In the collation `time`: the values that are neither times nor null. It is also where `TIME_MS` has no result. */
 const NOT_TIMES: KeyInterval = { start: PRESENT_TIMES.start, end: NOT_NULL.start };
@@ -218,7 +219,11 @@ function comparison(
       ? { ...ANY, keys: keySpans(operator, value) }
       : ANY;
   const spans = valueSpans(operator, toOrderedBytes(value, collation));
-  const own = ofField(operand, withNotTimes(operand, collation, spans), variables, collation);
+  const searched = ofField(operand, withNotTimes(operand, collation, spans), variables, collation);
+  // A partial index on a declared time serves the comparison, although it lacks the rows that would fail it.
+  const field = operand.type === 'time' ? toIndexExpression(operand) : undefined;
+  const implied = field && new Map([[OPERAND_MARK + formatIndexField({ ...field, collation }), spans]]);
+  const own = implied === undefined ? searched : both(searched, { ...ANY, fields: implied });
   const ms = collation === 'time' && operator !== '<>' ? toInstant(value)?.ms : undefined;
   if (ms === undefined) return own;
   // An index on `TIME_MS` of the operand finds the rows too.
@@ -228,13 +233,13 @@ function comparison(
   return both(own, ofField(instant, withNotTimes(operand, collation, instants), variables));
 }
 
-/** An undeclared value that is no time fails a comparison with a time, so an index must find it as a scan does. */
+/** A stored value that is no time fails a comparison with a time, so an index must find it as a scan does. */
 function withNotTimes(
   operand: Expression,
   collation: Collation,
   spans: readonly KeyInterval[],
 ): readonly KeyInterval[] {
-  return collation === 'time' && operand.type === undefined ? joinSpans([NOT_TIMES, ...spans]) : spans;
+  return collation === 'time' && isUnchecked(operand) ? joinSpans([NOT_TIMES, ...spans]) : spans;
 }
 
 function valueSpans(operator: ComparisonOperator, value: Uint8Array): readonly KeyInterval[] {

@@ -1,7 +1,9 @@
 /** A join finds its rows by lookups and evaluates no comparison, so it has checks of its own for values of the wrong type (ADR 0141). */
 import {
   type Expression,
+  findCollation,
   isNull,
+  isUnchecked,
   type MismatchError,
   notKeyError,
   notTimeError,
@@ -12,7 +14,7 @@ import {
 import { EMPTY_BYTES } from '@holdfast/io';
 import { isNotText } from '../bind/key-guard.ts';
 
-/** A side of an equality whose type is unknown, although the other side is a key or a time. */
+/** A side of an equality that can have any value, although the other side is a key or a time. */
 export interface CheckedSide {
   readonly operand: Expression;
   readonly expected: 'key' | 'time';
@@ -22,8 +24,8 @@ export interface CheckedSide {
 
 /** Undefined if the side needs no check. */
 export function toCheckedSide(operand: Expression, other: Expression): CheckedSide | undefined {
-  if (operand.type !== undefined || operand.kind === 'column') return undefined;
-  if (other.type === 'time') return { operand, expected: 'time' };
+  if (!isUnchecked(operand) || operand.kind === 'column') return undefined;
+  if (findCollation(operand, other) === 'time') return { operand, expected: 'time' };
   return other.kind === 'column' && other.name === '_key' ? { operand, expected: 'key' } : undefined;
 }
 

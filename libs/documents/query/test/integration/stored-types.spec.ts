@@ -217,6 +217,54 @@ it('fails for a value that is no time on either side of a join', async () => {
     );
 });
 
+describe.each([undefined, 'due', 'slots'])(
+  'a row that is older than its schema, with the index %s',
+  (index) => {
+    let t: string;
+    beforeAll(async () => {
+      t = await create({
+        a: { due: '2020-01-01T00:00:00Z', slots: ['2020-01-01T00:00:00Z'], ref: '1', n: 1 },
+        b: { due: 'secret', slots: ['secret'], ref: 2, n: 'secret' },
+      });
+      const time = { type: 'string', format: 'date-time' };
+      const slots = { type: 'array', items: time };
+      const properties = { due: time, slots, ref: { type: 'string' }, n: { type: 'integer' } };
+      await within(db.schemas.set(t, { type: 'object', properties }));
+      if (index === undefined) return;
+      await within(db.keyspace(t).setMany(Array.from({ length: 300 }, (_, i) => ['abc'[i % 3] + i, {}])));
+      await query(`CREATE INDEX i ON ${t} (${index})`);
+    });
+
+    it.each([
+      'due < NOW()',
+      "due = '2020-01-01'",
+      "due NOT IN ('2020-01-01', '2020-01-02')",
+      "'2021-01-01' IN slots",
+      'ANY s IN slots SATISFIES s > NOW() END',
+      '_key = ref',
+    ])('fails like an undeclared value: %s', async (where) => {
+      if (index === 'due' && where === 'due < NOW()')
+        await expectIndex(`SELECT _key FROM ${t} WHERE ${where}`);
+      for (const verb of ['SELECT _key', 'SELECT COUNT(*)', 'DELETE'])
+        await expectInvalid(query(`${verb} FROM ${t} WHERE ${where}`), '"b"');
+      await expectInvalid(query(`DELETE FROM ${t} WHERE _key = 'b' AND ${where}`), '"b"');
+    });
+
+    it('fails in a sum, a change and a join', async () => {
+      await expectInvalid(query(`SELECT SUM(n) FROM ${t}`), '"b"');
+      await expectInvalid(query(`DELETE FROM ${t} WHERE n <> 1`), '"b"');
+      for (const on of ['y._key = x.ref', ...(index === 'due' ? ["x._key = 'a' AND y.due = x.due"] : [])])
+        await expectInvalid(query(`SELECT y.n FROM ${t} x JOIN ${t} y ON ${on}`), '"b"');
+    });
+
+    it('is skipped by a cast, and found by the advice of the error', async () => {
+      expect(await query(`SELECT _key FROM ${t} WHERE due::timestamptz < NOW()`)).toEqual([{ _key: 'a' }]);
+      const advised = `SELECT _key FROM ${t} WHERE due::timestamptz IS NULL AND due IS NOT NULL`;
+      expect(await query(advised)).toEqual([{ _key: 'b' }]);
+    });
+  },
+);
+
 describe('a change', () => {
   const ROWS = { a: { n: 1 }, b: { n: 'secret', tags: [1], items: [{ sku: 'x' }] }, c: { n: 2 } };
   let t: string;

@@ -87,7 +87,18 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/base/transport': { core: true, imports: libs('io', 'wire') },
   'libs/services/control': {
     core: true,
-    imports: libs('io', 'json', 'schema', 'wire', 'catalog', 'index', 'expression', 'query', 'transport'),
+    imports: libs(
+      'io',
+      'json',
+      'schema',
+      'wire',
+      'catalog',
+      'index',
+      'expression',
+      'query',
+      'transport',
+      'transactions',
+    ),
   },
   'libs/services/coordination': {
     core: true,
@@ -99,7 +110,6 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/services/transactions': {
     core: true,
     imports: libs('io', 'wire', 'expression', 'query', 'transport'),
-    typeImports: libs('control'),
   },
   'libs/services/audit': { core: true, imports: libs('io', 'wire', 'catalog', 'transport') },
   'libs/store': {
@@ -196,7 +206,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   // Runs in browsers too.
   'libs/features/import': { imports: [...libs('io', 'json', 'schema'), 'csv-parse'] },
   'libs/features/webhooks': {
-    imports: [...libs('io', 'wire', 'catalog', 'coordination', 'client'), 'ipaddr.js'],
+    imports: [...libs('io', 'wire', 'catalog', 'transactions', 'coordination', 'client'), 'ipaddr.js'],
     nodeUnder: 'src/',
   },
   'libs/server/launcher': { imports: libs('io', 'io-node', 'client', 'service'), nodeUnder: 'src/' },

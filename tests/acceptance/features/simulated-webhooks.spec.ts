@@ -37,6 +37,7 @@ const storeOf = (db: DirectClient, world: CoordinationCluster): WebhookStore =>
   new WebhookStore({
     records: new SystemRecords(db),
     keyspaces: db.keyspaceAdmin,
+    random: db.world.random,
     clock: world.addClientMachine(0).clock,
     wrappingKeys: new WrappingKeys('1'.repeat(64)),
   });

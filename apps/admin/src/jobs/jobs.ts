@@ -61,10 +61,10 @@ export class Jobs {
   readonly #feeder: JobFeeder;
 
   constructor(parts: JobsParts) {
-    const { records, kinds, leaseMs, queue, concurrency } = parts;
+    const { records, kinds, leaseMs, queue, concurrency, clock, random } = parts;
     this.#parts = parts;
     this.kinds = kinds;
-    this.#store = new JobStore(records, leaseMs);
+    this.#store = new JobStore(records, leaseMs, { clock, random });
     this.#runner = new JobRunner({ ...parts, store: this.#store, began: (job) => this.#feeder.began(job) });
     this.#feeder = new JobFeeder({
       ...parts,

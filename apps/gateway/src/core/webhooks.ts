@@ -59,6 +59,7 @@ export class Webhooks implements MetricSource, SecretHolder {
       records: new SystemRecords(client),
       keyspaces: client.keyspaceAdmin,
       clock,
+      random,
       wrappingKeys,
     }));
     const sender = (this.#sender = new WebhookSender(new AllowList(options.webhookAllow)));

@@ -1,4 +1,4 @@
-import type { Cancel, Clock } from '@holdfast/io';
+import type { Cancel, Clock, Random } from '@holdfast/io';
 import type { HoldfastError } from '@holdfast/wire';
 import type { Operation } from './operation.ts';
 import type { ClusterTopology, ReadyCallback, Ticket, Transport } from './transport.ts';
@@ -14,6 +14,10 @@ export abstract class ForwardingTransport implements Transport {
   }
 
   abstract submit(operation: Operation, sink: OpSink, tag: number): Ticket | undefined;
+
+  get random(): Random {
+    return this.inner.random;
+  }
 
   get clock(): Clock {
     return this.inner.clock;

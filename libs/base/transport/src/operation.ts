@@ -315,6 +315,8 @@ export interface RequestedCheck {
   readonly sealed?: string | undefined;
   /** See `CheckStep.isRequired`. Not over HTTP. */
   readonly isRequired?: boolean | undefined;
+  /** See `CheckStep.isOptimistic`. Not over HTTP. */
+  readonly isOptimistic?: boolean | undefined;
   /** See `CheckStep.retryOf`. Over HTTP, it applies to all checks. */
   readonly retryOf?: number | undefined;
 }

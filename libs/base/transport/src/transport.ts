@@ -1,4 +1,4 @@
-import type { Cancel, Clock, KeyspaceId, NodeId, RangeId } from '@holdfast/io';
+import type { Cancel, Clock, Random, KeyspaceId, NodeId, RangeId } from '@holdfast/io';
 import { type HoldfastError, type RangeDescriptor } from '@holdfast/wire';
 import type { Operation } from './operation.ts';
 import type { WatchHandle, WatchQuery, WatchSink } from './watch-query.ts';
@@ -59,6 +59,8 @@ export interface RangePart {
  */
 export interface Transport {
   readonly clock: Clock;
+  /** For the jitter of retries. */
+  readonly random: Random;
   /** Default deadline in milliseconds. */
   readonly deadlineMs: number;
   /** Number of unsettled operations. */

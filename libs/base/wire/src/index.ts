@@ -199,6 +199,7 @@ export {
   encodeTransactionAnswer,
   readTransaction,
   readTransactionAnswer,
+  OPTIMISTIC_CHECK_VERSION,
   RESTORED_STEP_VERSION,
   STEP_RESULT_HEAD_BYTES,
   type StepResult,

@@ -151,6 +151,11 @@ export interface CheckStep {
    */
   readonly isRequired?: boolean | undefined;
   /**
+   * It verifies a read of the sender, which tries again with the same idempotency key if it fails. So that failure is not recorded,
+   * except before {@link OPTIMISTIC_CHECK_VERSION}. Such checks are the first of their transaction.
+   */
+  readonly isOptimistic?: boolean | undefined;
+  /**
    * The revision of the first failed attempt of its transaction, which is then its age. If this attempt fails too, what the check has
    * read is reserved for the next one, for at most RESERVATION_MS (ADR 0174). It is not written to the log.
    */
@@ -238,6 +243,11 @@ const TTL_BY_DEFAULT = 0x80;
 const NEEDS_QUOTA = 1;
 /** Flag of a step: {@link TransactionStep.isRestored}. */
 const IS_RESTORED = 2;
+/** Flag of a check: {@link CheckStep.isOptimistic}. */
+const IS_OPTIMISTIC = 4;
+
+/** The first version of commands that does not ignore {@link CheckStep.isOptimistic}. */
+export const OPTIMISTIC_CHECK_VERSION = 7;
 
 /** The first format in which all nodes know {@link TransactionStep.isRestored}. */
 export const RESTORED_STEP_VERSION = 7;
@@ -278,6 +288,7 @@ function writeCheck(bytes: Uint8Array, at: number, check: CheckStep): number {
   if (check.retryOf !== undefined) storeU53(bytes, at + STEP.ttlMs, check.retryOf);
   bytes[at + STEP.condition] = check.condition;
   if (check.isRequired === true) bytes[at + STEP.kind] = KIND_REQUIRED_CHECK;
+  if (check.isOptimistic === true) bytes[at + STEP.flags] = IS_OPTIMISTIC;
   return writeContent(bytes, at, check, EMPTY_BYTES);
 }
 
@@ -316,7 +327,9 @@ function writeContent(
 }
 
 type AnyStep = Omit<TransactionStep, 'kind'> &
-  Pick<CheckStep, 'condition' | 'revision' | 'isRequired' | 'retryOf'> & { readonly kind: number };
+  Pick<CheckStep, 'condition' | 'revision' | 'isRequired' | 'isOptimistic' | 'retryOf'> & {
+    readonly kind: number;
+  };
 
 /**
  * Decodes a transaction from the value of an operation. Its byte fields are views.
@@ -398,6 +411,7 @@ function readStep(bytes: Uint8Array, at: number): AnyStep {
     contentType: slicePart(bytes, contentType, value),
     value: slicePart(bytes, value, end),
     isRequired: kind === KIND_REQUIRED_CHECK || undefined,
+    isOptimistic: (bytes[at + STEP.flags] & IS_OPTIMISTIC) !== 0 || undefined,
     retryOf: kind === KIND_CHECK && ttlMs !== 0 ? ttlMs : undefined,
     needsQuota: (bytes[at + STEP.flags] & NEEDS_QUOTA) !== 0 || undefined,
     isRestored: (kind === OpKind.put && (bytes[at + STEP.flags] & IS_RESTORED) !== 0) || undefined,

@@ -1,12 +1,13 @@
 import type { CallOptions } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
-import type { Clock } from '@holdfast/io';
+import type { Clock, Random } from '@holdfast/io';
 
 /** What a `WebhookStore` needs from its process. */
 export interface WebhookStoreParts {
   readonly records: RecordStore;
   readonly keyspaces: Pick<DirectClient['keyspaceAdmin'], 'describe' | 'openCompanion'>;
-  readonly clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
+  readonly clock: Clock;
+  readonly random: Random;
   readonly wrappingKeys: SecretWrapper;
 }
 

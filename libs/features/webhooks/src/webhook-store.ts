@@ -2,7 +2,8 @@ import { randomBytes } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import { companionName, keyspaceRecordKey, WEBHOOK_CHANGES_KEY, WEBHOOK_PREFIX } from '@holdfast/catalog';
 import type { CallOptions } from '@holdfast/client';
-import { type Clock, type KeyspaceId, keyspaceId, keyText, Slots } from '@holdfast/io';
+import { type KeyspaceId, keyspaceId, keyText, Slots } from '@holdfast/io';
+import { compareAndSet, CONFLICT } from '@holdfast/transactions';
 import { badRequest, HoldfastError, keyspaceNotFound } from '@holdfast/wire';
 import type { RecordStore, SecretWrapper, WebhookStoreParts } from './store-parts.ts';
 import {
@@ -16,8 +17,6 @@ import {
 
 /** A multiple of three, so that the base64 has no padding, which some libraries require and some tools drop. */
 const SECRET_BYTES = 48;
-/** How often a change is tried while other changes of webhooks get in between. */
-const ATTEMPTS_MAX = 8;
 /** How long a change without a deadline waits for earlier ones, in milliseconds. */
 const MUTEX_WAIT_MS_DEFAULT = 10_000;
 
@@ -45,15 +44,15 @@ export interface ChangedWebhook {
 export class WebhookStore {
   readonly #records: RecordStore;
   readonly #keyspaces: WebhookStoreParts['keyspaces'];
-  readonly #clock: Pick<Clock, 'wallMs' | 'monotonicMs'>;
+  readonly #world: Pick<WebhookStoreParts, 'clock' | 'random'> & { readonly deadlineMs: number };
   readonly #keys: SecretWrapper;
   readonly #mutex = new Slots(1);
 
-  constructor({ records, keyspaces, clock, wrappingKeys }: WebhookStoreParts) {
+  constructor({ records, keyspaces, clock, random, wrappingKeys }: WebhookStoreParts) {
     this.#keys = wrappingKeys;
     this.#records = records;
     this.#keyspaces = keyspaces;
-    this.#clock = clock;
+    this.#world = { clock, random, deadlineMs: MUTEX_WAIT_MS_DEFAULT };
   }
 
   /**
@@ -86,7 +85,7 @@ export class WebhookStore {
     const record = await this.#change(await this.#findKey(queue, options), options, (known) => {
       if (known === undefined) throw webhookNotFound(queue);
       const readable = known.secrets.filter(({ wrapped }) => this.unwrap(queue, wrapped) !== undefined);
-      const secrets = rotateSecrets(readable, secret, overlapMs, this.#clock.wallMs());
+      const secrets = rotateSecrets(readable, secret, overlapMs, this.#world.clock.wallMs());
       return { ...known, secrets, secretVersion: known.secretVersion + 1 };
     });
     return { record, secret };
@@ -124,7 +123,7 @@ export class WebhookStore {
 
   /** The secrets that are valid now, and that this gateway can unwrap. */
   unwrapSecrets({ keyspace, queue: name, secrets }: WebhookRecord): readonly string[] {
-    return listValidSecrets(secrets, this.#clock.wallMs()).flatMap(
+    return listValidSecrets(secrets, this.#world.clock.wallMs()).flatMap(
       ({ wrapped }) => this.unwrap({ keyspace, name }, wrapped) ?? [],
     );
   }
@@ -181,19 +180,19 @@ export class WebhookStore {
     options: CallOptions,
     decide: (known: WebhookRecord | undefined) => R | Promise<R>,
   ): Promise<R> {
-    const endsAtMs = this.#clock.monotonicMs() + (options.deadlineMs ?? MUTEX_WAIT_MS_DEFAULT);
+    const endsAtMs = this.#world.clock.monotonicMs() + (options.deadlineMs ?? MUTEX_WAIT_MS_DEFAULT);
     return this.#mutex.run(() => {
-      if (this.#clock.monotonicMs() > endsAtMs) throw othersAreChanged();
+      if (this.#world.clock.monotonicMs() > endsAtMs) throw othersAreChanged();
       return this.#commit(key, options, decide);
     });
   }
 
-  async #commit<R extends WebhookRecord | undefined>(
+  #commit<R extends WebhookRecord | undefined>(
     key: string,
     { deadlineMs }: CallOptions,
     decide: (known: WebhookRecord | undefined) => R | Promise<R>,
   ): Promise<R> {
-    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    return compareAndSet(this.#world, { deadlineMs }, async () => {
       const last = await this.#records.get(WEBHOOK_CHANGES_KEY, deadlineMs);
       const known = (await this.#records.get(key, deadlineMs))?.json as WebhookRecord | undefined;
       const json = await decide(known);
@@ -203,9 +202,8 @@ export class WebhookStore {
         { key, json },
         { key: WEBHOOK_CHANGES_KEY, json: null },
       ];
-      if ((await this.#records.change({ checks, steps }, deadlineMs)) !== undefined) return json;
-    }
-    throw othersAreChanged();
+      return (await this.#records.change({ checks, steps }, deadlineMs)) === undefined ? CONFLICT : json;
+    });
   }
 }
 

@@ -33,7 +33,7 @@ export {
   type KeyspaceSettings,
 } from './keyspaces/keyspaces.ts';
 export type { KeyspaceRepair, ReplicaState } from './keyspaces/leaderless-replicas.ts';
-export { type CallRecordRow, type CallOutcome, type RecordedCall, RecordedCalls } from './recorded-calls.ts';
+export { type CallOutcome, RecordedCalls } from './recorded-calls.ts';
 export type { SkipEntryOptions } from './replicas/skip-entry.ts';
 export { type ComparedRows, type ReplicaDigest, Replicas } from './replicas/replicas.ts';
 export { UniqueIndexReader } from './indexes/unique-indexes.ts';

@@ -1,10 +1,8 @@
-import { decodeJsonObject, EMPTY_BYTES, type Kernels, type Revision, sleep, toHex, utf8 } from '@holdfast/io';
+import { decodeJsonObject, EMPTY_BYTES, type Kernels, sleep, toHex, utf8 } from '@holdfast/io';
+import type { CallRecordRow, RecordedCall } from '@holdfast/transactions';
 import {
   type CallOptions,
   computeFingerprint,
-  type Idempotency,
-  type Operation,
-  type RequestedCheck,
   type RequestedStep,
   type Transport,
 } from '@holdfast/transport';
@@ -26,18 +24,6 @@ import { ClusterRecords } from './cluster-records.ts';
 const POLL_MS = 50;
 const REPEATED = 'another copy of this request may have been applied';
 
-/** A call that can arrive several times. Without an idempotency key, it is simply executed. */
-export interface RecordedCall extends Idempotency, CallOptions, Pick<Operation, 'meter'> {
-  /** What the caller has asked for, as JSON data or bytes. */
-  readonly request: object;
-  /** Who may learn the outcome. */
-  readonly principal?: string | undefined;
-  /** A second execution completes the first one, as for the creation of an index. So copies need not wait for its result. */
-  readonly isRepeatable?: boolean | undefined;
-  /** An internal keyspace for the record. Calls whose number grows with the traffic must not use `meta`, which is the default. */
-  readonly openKeyspace?: (() => Promise<string>) | undefined;
-}
-
 /** What is known of a recorded call. */
 export interface CallOutcome {
   readonly principal: string | undefined;
@@ -49,16 +35,6 @@ export interface CallOutcome {
   readonly revision: number;
   /** When the record is deleted, in milliseconds since 1970. */
   readonly expiresAtMs: number;
-}
-
-/** The record of a call that is one transaction, which writes the record itself. Its result is JSON data. */
-export interface CallRecordRow<T> {
-  /** The check and the step for the commit. @param code the result describes a refusal, and nothing else is committed */
-  toParts(result: T, code?: ErrorCode): { readonly check: RequestedCheck; readonly step: RequestedStep };
-  /** Records an error, unless the call has a record. Returns whether it has done so. */
-  refuse(error: HoldfastError, options: CallOptions): Promise<boolean>;
-  /** @throws HoldfastError `HF_IDEMPOTENCY_MISMATCH` if the key belongs to another request; a recorded error */
-  read(options: CallOptions): Promise<{ readonly result: T; readonly revision: Revision } | undefined>;
 }
 
 type Ending =

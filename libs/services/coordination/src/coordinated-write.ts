@@ -1,11 +1,6 @@
 /** Writes with a lease, a fence or messages. Each becomes one ordinary transaction, with checks and steps on internal rows. */
 import { assert, EMPTY_BYTES, type Kernels, type Revision } from '@holdfast/io';
-import {
-  type ConflictLoop,
-  type Ending,
-  toAttemptKey,
-  TRANSACTION_ATTEMPTS_MAX,
-} from '@holdfast/transactions';
+import { type ConflictLoop, type Ending, FORMAT_6_ATTEMPTS_MAX, toAttemptKey } from '@holdfast/transactions';
 import {
   changeResult,
   computeFingerprint,
@@ -81,15 +76,19 @@ export async function executeCoordinated(write: Operation, parts: Parts, call: C
   );
   const fingerprint = operation.idempotencyKey && (await identify(operation, parts, call));
   const budget = { getEndMs: () => call.endsAtMs, signal: call.options.signal };
-  return parts.conflicts.run(budget, async ({ attempt }): Promise<Ending<OpResult>> => {
-    if (attempt > TRANSACTION_ATTEMPTS_MAX) throw keepsMovingError();
+  let recordedConflicts = 0;
+  return parts.conflicts.run(budget, async (): Promise<Ending<OpResult>> => {
     const draft = new Draft();
     const writers = await addLocksAndQueues(draft, operation, parts, call);
     for (const [lease, entries] of attachments)
       parts.leases.attach(draft, lease, entries, !known.includes(false));
-    const idempotencyKey = operation.idempotencyKey && toAttemptKey(operation.idempotencyKey, attempt - 1);
+    const idempotencyKey =
+      operation.idempotencyKey && toAttemptKey(operation.idempotencyKey, recordedConflicts);
     const result = await commit({ ...operation, idempotencyKey, fingerprint }, draft, call);
-    if (result === undefined) return { conflict: { remedy: 'avoided' } };
+    if (typeof result === 'string') {
+      if (result === 'recorded' && ++recordedConflicts === FORMAT_6_ATTEMPTS_MAX) throw keepsMovingError();
+      return { conflict: { remedy: 'avoided' } };
+    }
     if (result.succeeded) for (const [keys, writer] of writers) parts.queues.committed(keys, writer);
     return { result: operation === write ? result : toSingleResult(result, result.transaction().results[0]) };
   });
@@ -158,20 +157,24 @@ function listStepFields(step: RequestedStep): unknown[] {
 /**
  * Executes the requested transaction together with internal checks and steps, and leaves those out of the result.
  *
- * @returns undefined if a message has moved since it was found
+ * @returns `moved` if a message has moved since it was found, and `recorded` if format 6 has recorded that under the idempotency key
  */
 async function commit(
   operation: TransactionOperation,
   draft: Draft,
   call: Call,
-): Promise<OpResult | undefined> {
+): Promise<OpResult | 'moved' | 'recorded'> {
   const requested = operation.transaction;
   const placed = <Part extends RequestedCheck | RequestedStep>(part: Part): Part => ({
     ...part,
     keyspace: part.keyspace ?? operation.keyspace,
   });
   // The internal checks come first, so that a lost lock is reported even if a check of the caller fails too.
-  const checks = [...draft.checks, ...requested.checks.map(placed)];
+  const moves = listChanges(requested).length;
+  const checks = [
+    ...draft.checks.map((check, i) => (i < moves ? { ...check, isOptimistic: true } : check)),
+    ...requested.checks.map(placed),
+  ];
   const success = [...requested.success.map(placed), ...draft.success];
   const first: RequestedCheck | RequestedStep | undefined = checks[0] ?? success[0];
   if (first?.keyspace === undefined) throw badRequest('a transaction needs at least one step');
@@ -183,7 +186,7 @@ async function commit(
     transaction: { checks, success, failure: requested.failure.map(placed) },
   });
   const { failedCheck, results } = result.transaction();
-  if (failedCheck !== undefined && failedCheck < listChanges(requested).length) return undefined;
+  if (failedCheck !== undefined && failedCheck < moves) return result.replayed ? 'recorded' : 'moved';
   const refusal = failedCheck === undefined ? undefined : draft.refusals[failedCheck];
   if (refusal !== undefined) throw refusal();
   const answer: TransactionAnswer =

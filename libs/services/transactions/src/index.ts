@@ -8,6 +8,7 @@ export { type Attempt, FIRST_KEY, type ReadInterval, readName } from './interact
 export { CoordinatedParts, toFence } from './interactive/coordinated-parts.ts';
 export { InteractiveTransactions } from './interactive/interactive-transactions.ts';
 export type { PageRunner, TransactionStatements } from './interactive/transaction-statements.ts';
+export type { CallRecordRow, RecordedCall } from './lists/call-record.ts';
 export { ListTransactions } from './lists/list-transactions.ts';
 export {
   checkList,
@@ -21,6 +22,7 @@ export {
   type ListRunner,
   type RowBounds,
 } from './lists/statement-list.ts';
-export { QUEUE_END, toAttemptKey, TRANSACTION_ATTEMPTS_MAX } from './retry/attempt-keys.ts';
+export { QUEUE_END, toAttemptKey, FORMAT_6_ATTEMPTS_MAX } from './retry/format-6-attempts.ts';
+export { compareAndSet, CONFLICT } from './retry/compare-and-set.ts';
 export { ConflictLoop, type Ending } from './retry/conflict-loop.ts';
 export type { History } from './retry/policy.ts';

@@ -1,6 +1,7 @@
-import { Slots } from '@holdfast/io';
+import { type Clock, type Random, Slots } from '@holdfast/io';
 import type { RecordsChange, SystemRecords } from '@holdfast/access';
 import { findExceededBound, type Owner } from '@holdfast/catalog';
+import { compareAndSet, CONFLICT } from '@holdfast/transactions';
 import { HoldfastError } from '@holdfast/wire';
 import type { z } from 'zod';
 import { claimed } from './job-changes.ts';
@@ -26,7 +27,6 @@ const OPEN_MAX = 3000;
 export const OPEN_JOBS_MAX = 2000;
 /** Waiting and running jobs of one principal that is not an administrator of the cluster. */
 export const PRINCIPAL_OPEN_JOBS_MAX = 100;
-const CHANGE_TRIES_MAX = 20;
 
 /** A waiting or running job. */
 export interface OpenJob extends z.output<typeof openJobSchema> {
@@ -35,15 +35,22 @@ export interface OpenJob extends z.output<typeof openJobSchema> {
   readonly isLeased: boolean;
 }
 
+interface World {
+  readonly clock: Clock;
+  readonly random: Random;
+}
+
 /** The jobs of the cluster: records of the system keyspace, which are changed by compare-and-set. */
 export class JobStore {
   readonly #records: SystemRecords;
   /** One addition at a time, so that each check of the quota sees the earlier ones of this process. */
   readonly #additions = new Slots(1);
   readonly #leaseMs: number;
+  readonly #world: World;
 
   /** @param leaseMs validity of a claim without a renewal, in milliseconds */
-  constructor(records: SystemRecords, leaseMs: number) {
+  constructor(records: SystemRecords, leaseMs: number, world: World) {
+    this.#world = world;
     this.#records = records;
     this.#leaseMs = leaseMs;
   }
@@ -116,17 +123,16 @@ export class JobStore {
    *
    * @throws HoldfastError HF_NOT_FOUND, and errors of the rule.
    */
-  async change(id: string, rule: (job: JobRecord) => JobRecord): Promise<JobRecord> {
-    for (let tries = 0; tries < CHANGE_TRIES_MAX; tries++) {
+  change(id: string, rule: (job: JobRecord) => JobRecord): Promise<JobRecord> {
+    return compareAndSet({ ...this.#world, deadlineMs: this.#leaseMs }, {}, async () => {
       const stored = await this.find(id);
       if (stored === undefined) throw new HoldfastError('HF_NOT_FOUND');
       const next = rule(stored.job);
       if (next === stored.job) return next;
       const checks = [{ key: jobKey(id), expect: stored.revision }];
       const changed = await this.#records.change({ checks, steps: recordSteps(next) });
-      if (changed !== undefined) return next;
-    }
-    throw new HoldfastError('HF_CONFLICT');
+      return changed === undefined ? CONFLICT : next;
+    });
   }
 }
 

@@ -58,6 +58,7 @@ export function missingInTransaction({ transaction, keyspace }: Operation): stri
   if (steps.some(({ kind }) => isStepKind(kind))) return 'steps of Deno KV';
   if (steps.some(({ kind, lease }) => lease !== undefined && kind === OpKind.delete))
     return 'deletions that depend on a lease';
+  if (transaction.checks.some(({ isOptimistic }) => isOptimistic === true)) return 'optimistic checks';
   if (transaction.checks.some(({ isRequired }) => isRequired === true)) return 'required checks';
   const isOfInterval = ({ condition, sealed }: RequestedCheck): boolean =>
     condition === Condition.sameRows || (condition === Condition.sameMatches && sealed === undefined);

@@ -1,4 +1,4 @@
-import { type Cancel, type Clock, utf8, equalJitterMs } from '@holdfast/io';
+import { type Cancel, type Clock, type Random, utf8, equalJitterMs } from '@holdfast/io';
 import type {
   ReadyCallback,
   Ticket,
@@ -63,6 +63,10 @@ export class RestTransport implements ControlledTransport {
     this.getPastRevision = this.#codec.getPastRevision;
     this.routes = new Routes(this.#calls, options);
     this.migrations = new MigrationStreams(this.#calls, options);
+  }
+
+  get random(): Random {
+    return this.#options.random;
   }
 
   get clock(): Clock {

@@ -3,9 +3,9 @@
  * is based on. The writes of one item are serialized, so those of one process do not conflict. Those that wait together are sent together,
  * each on condition of the value that its predecessor writes, and so share one round trip and one log entry.
  *
- * Invariant: a request is applied at most once, and all its copies get the same response. Attempt `n` has the same idempotency key in
- * every copy, and a copy goes on to `n + 1` only after the cluster has recorded that `n` was a conflict. Refusals are recorded too:
- * otherwise a retry could report that the condition has failed because of its own first attempt.
+ * Invariant: a request is applied at most once, and all its copies get the same response. Its attempts share an idempotency key, whose
+ * record is that of the one without a conflict. Refusals are recorded too: otherwise a retry could report that the condition has failed
+ * because of its own first attempt.
  */
 import { assert, type Clock, EMPTY_BYTES, sleep, utf8 } from '@holdfast/io';
 import type { OpResult, RequestedCheck, RequestedStep } from '@holdfast/transport';
@@ -70,7 +70,8 @@ interface Request {
   readonly change: Change<unknown>;
   readonly resolve: (result: unknown) => void;
   readonly reject: (error: unknown) => void;
-  attempt: number;
+  /** The records under its name that are not its outcome: those of a token that has expired, and conflicts that format 6 has recorded. */
+  generation: number;
 }
 
 /** The requests for one row, in the order of their arrival. It exists only while there are any. */
@@ -95,7 +96,7 @@ export class WriteQueue {
       'the rows of a request are distinct',
     );
     return new Promise<T>((resolve, reject) => {
-      const request = { call, change, resolve, reject, attempt: 0 } as Request;
+      const request = { call, change, resolve, reject, generation: 0 } as Request;
       for (const { id } of change.targets) {
         const queue = this.#queues.get(id) ?? { requests: new Set() };
         this.#queues.set(id, queue);
@@ -182,7 +183,7 @@ export class WriteQueue {
       const { failedCheck, results } = result.transaction();
       const isOutdated = result.replayed && (await isBeyondWindow(request, result));
       if (isOutdated || (failedCheck !== undefined && failedCheck < attempt.versionChecks)) {
-        request.attempt++;
+        if (result.replayed) request.generation++;
         return results.length === 1 && !result.replayed
           ? [toVersion(change.targets[0], results[0])]
           : undefined;
@@ -260,14 +261,14 @@ class Attempt {
   }
 
   execute(returnsRow: boolean): Promise<OpResult> {
-    const { call, change, attempt } = this.request;
+    const { call, change, generation } = this.request;
     const { targets, identity } = change;
     const isRefused = 'refusal' in this.decision;
     const checks: RequestedCheck[] = [];
     const success: RequestedStep[] = [];
     for (const [i, target] of targets.entries()) {
       const row = { keyspace: target.table.keyspace.id, key: target.bytes };
-      if (target.isRead) checks.push({ ...row, ...toCondition(this.#before[i]) });
+      if (target.isRead) checks.push({ ...row, ...toCondition(this.#before[i]), isOptimistic: true });
       if (!target.isWritten) continue;
       const value = isRefused ? undefined : this.after[i]?.value;
       success.push(
@@ -296,7 +297,9 @@ class Attempt {
       ...row,
       transaction: { checks, success, failure },
       // Checks alone need no right to write, so they leave no record.
-      idempotencyKey: targets.some(({ isWritten }) => isWritten) ? call.toKey(identity, attempt) : undefined,
+      idempotencyKey: targets.some(({ isWritten }) => isWritten)
+        ? call.toKey(identity, generation)
+        : undefined,
       idempotencyScope: identity.windowMs === undefined ? 'call' : undefined,
       fingerprint: identity.fingerprint,
     });

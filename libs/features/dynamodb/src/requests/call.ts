@@ -105,10 +105,10 @@ export class Call {
     return { name: `call ${this.#invocation} ${part}`, fingerprint: ANY_REQUEST };
   }
 
-  /** The idempotency key of one attempt. */
-  toKey({ name }: Identity, attempt: number): Uint8Array {
+  /** The idempotency key of a write. @param generation tells it from earlier writes with the same name */
+  toKey({ name }: Identity, generation: number): Uint8Array {
     return Buffer.from(
-      hash('sha256', `dynamodb\n${this.rights.tenant.name}\n${attempt}\n${name}`, 'latin1'),
+      hash('sha256', `dynamodb\n${this.rights.tenant.name}\n${generation}\n${name}`, 'latin1'),
       'latin1',
     );
   }

@@ -24,6 +24,7 @@ import {
   type Revision,
   utf8,
 } from '@holdfast/io';
+import { compareAndSet, CONFLICT } from '@holdfast/transactions';
 import {
   asIs,
   type CallOptions,
@@ -51,8 +52,6 @@ import {
 import { ClusterRecords } from '../cluster-records.ts';
 const KEYSPACE = MEMBERSHIP_KEYSPACE as KeyspaceId;
 const TYPE = utf8('application/json');
-/** The attempts of a compare-and-set of the members. The cluster updates the record too: it adds the disk ids of nodes. */
-const TRIES_MAX = 20;
 /** Time for the parts of a status that need a majority. */
 const STATUS_MS = 2000;
 /** A smaller offset of the clock can be the delay of a response. */
@@ -174,13 +173,12 @@ export class ClusterAdmin implements DirectCluster {
   }
 
   async move(range: RangeId, nodes: readonly NodeId[]): Promise<void> {
-    for (let tries = 1; tries <= TRIES_MAX; tries++) {
+    return compareAndSet(this.#transport, {}, async () => {
       const { membership } = await this.#read();
       const execute = (operation: OperationWithout<'keyspace'>): Promise<OpResult> =>
         this.#execute({ ...operation, keyspace: KEYSPACE });
-      if (await orderMove(execute, membership, range, nodes)) return;
-    }
-    throw new HoldfastError('HF_CONFLICT', { detail: 'the cluster is moving many ranges: try again' });
+      return (await orderMove(execute, membership, range, nodes)) ? undefined : CONFLICT;
+    });
   }
 
   async #changeBound(
@@ -230,10 +228,10 @@ export class ClusterAdmin implements DirectCluster {
   }
 
   async #update(next: (membership: Membership) => Membership): Promise<void> {
-    for (let tries = 1; ; tries++) {
+    return compareAndSet(this.#transport, {}, async () => {
       const { membership, revision } = await this.#read();
       const wanted = next(membership);
-      if (wanted === membership) return;
+      if (wanted === membership) return undefined;
       try {
         await this.#execute({
           kind: OpKind.put,
@@ -244,12 +242,12 @@ export class ClusterAdmin implements DirectCluster {
           condition: Condition.revisionEquals,
           revision,
         });
-        return;
+        return undefined;
       } catch (error) {
-        const lost = error instanceof HoldfastError && error.code === 'HF_PRECONDITION_FAILED';
-        if (!lost || tries === TRIES_MAX) throw error;
+        if (error instanceof HoldfastError && error.code === 'HF_PRECONDITION_FAILED') return CONFLICT;
+        throw error;
       }
-    }
+    });
   }
 
   async #read(

@@ -99,7 +99,8 @@ export class IndexAdmin implements DirectIndexes {
 
   /** As {@link create}, and tells whether this call has created the index. */
   ensure(...wanted: Parameters<DirectIndexes['create']>): Promise<EnsuredIndex> {
-    return retryOnChange(() => this.#ensure(...wanted)).finally(this.#onCreated);
+    const [, , , options = {}] = wanted;
+    return retryOnChange(this.#transport, options, () => this.#ensure(...wanted)).finally(this.#onCreated);
   }
 
   /** As {@link create}, for a staging keyspace that gets this schema, or none, only after its indexes. */
@@ -111,7 +112,9 @@ export class IndexAdmin implements DirectIndexes {
     const future = forStoredDefinitions(
       toKeyspaceSchema(schema === undefined ? undefined : createDefinition(schema)),
     );
-    await retryOnChange(() => this.#ensure(keyspace, name, fields, options, future, checksTypes));
+    await retryOnChange(this.#transport, options ?? {}, () =>
+      this.#ensure(keyspace, name, fields, options, future, checksTypes),
+    );
   }
 
   async #ensure(
@@ -238,7 +241,7 @@ export class IndexAdmin implements DirectIndexes {
 
   async delete(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<void> {
     await checkNotRestoring(this.#transport, options);
-    const doomed = await retryOnChange(async () => {
+    const doomed = await retryOnChange(this.#transport, options, async () => {
       const stored = await this.#known(keyspace, name, options);
       if (stored.record.state === 'dropping') return stored;
       return this.#change(stored, { ...stored.record, state: 'dropping' }, options);
@@ -248,7 +251,7 @@ export class IndexAdmin implements DirectIndexes {
 
   async rebuild(keyspace: string | KeyspaceId, name: string, options: CallOptions = {}): Promise<IndexInfo> {
     await checkNotRestoring(this.#transport, options);
-    await retryOnChange(async () => {
+    await retryOnChange(this.#transport, options, async () => {
       const stored = await this.#known(keyspace, name, options);
       const { record } = stored;
       if (record.state === 'dropping') throw new HoldfastError('HF_INDEX_NOT_FOUND');

@@ -1,7 +1,6 @@
+import { compareAndSet, CONFLICT } from '@holdfast/transactions';
+import type { CallOptions, Transport } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
-
-/** Most attempts of a change whose index others keep changing. Gateways do that too, when they complete changes. */
-export const TRIES_MAX = 20;
 
 /** The record of an index was changed since it was read. */
 export class IndexChangedError extends HoldfastError {
@@ -11,14 +10,17 @@ export class IndexChangedError extends HoldfastError {
 }
 
 /** Repeats a change, with its reads, while its first write finds another record. */
-export async function retryOnChange<T>(change: () => Promise<T>): Promise<T> {
-  for (let tries = 1; ; tries++) {
-    try {
-      return await change();
-    } catch (error) {
-      if (!(error instanceof IndexChangedError) || tries === TRIES_MAX) throw error;
-    }
-  }
+export function retryOnChange<T>(
+  transport: Transport,
+  options: CallOptions,
+  change: () => Promise<T>,
+): Promise<T> {
+  return compareAndSet(transport, options, () =>
+    change().catch((error: unknown) => {
+      ignoreChange(error);
+      return CONFLICT;
+    }),
+  );
 }
 
 /** For the last step of a change: whoever has changed the record meanwhile has completed the change, or replaced it. */

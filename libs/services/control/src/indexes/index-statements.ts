@@ -20,7 +20,6 @@ import {
   withDetail,
 } from '@holdfast/wire';
 import type { IndexAdmin } from './index-admin.ts';
-import { TRIES_MAX } from './index-conflict.ts';
 import { BUILDING, type IndexInfo } from './index-info.ts';
 import type { RecordedCalls } from '../recorded-calls.ts';
 import type { DefinitionOptions } from '../cluster-records.ts';
@@ -29,6 +28,8 @@ import type { DefinitionOptions } from '../cluster-records.ts';
 const POLL_MS = { base: 10, cap: 250 } as const;
 /** The share of its deadline for which `CREATE INDEX` waits for the build. The rest is for the response. */
 const WAITING_SHARE = 0.5;
+/** Most builds of other requests that a statement waits for, and that fail. */
+const TRIES_MAX = 20;
 /** A statement can only be about an index if it has one of these words. */
 const VERBS = /\b(?:CREATE|DROP)\b/i;
 

@@ -28,6 +28,7 @@ import {
   findExceededBound,
 } from '@holdfast/catalog';
 import { assert, type KeyspaceId, type NodeId, type Revision } from '@holdfast/io';
+import { compareAndSet, CONFLICT } from '@holdfast/transactions';
 import type { RequestedStep, Transport, CallOptions } from '@holdfast/transport';
 import {
   afterChange,
@@ -58,8 +59,6 @@ import { readKeyspace } from './read-keyspace.ts';
 type Stored = StoredRecord<KeyspaceRecord>;
 
 const DEFAULT_NAME = 'default';
-/** How often a write is tried while the record of a keyspace that it depends on keeps changing. */
-const ATTEMPTS_MAX = 4;
 
 /**
  * Changes the records of keyspaces in the system keyspace. Beyond {@link Keyspaces}, it has the steps of restores,
@@ -140,7 +139,7 @@ export class KeyspaceAdmin implements DirectKeyspaces {
    * @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`; `HF_UNSUPPORTED` for a leaderless keyspace; `HF_CONFLICT` as {@link openLeases}
    */
   async openCompanion(name: string, grantedId: number | undefined, options: CallOptions): Promise<string> {
-    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    return compareAndSet(this.#transport, options, async () => {
       const owner = await this.#active(name, options);
       const { id, origin = id, staging, replication } = owner.record;
       // A staging keyspace can take over the origin of another one, and would leave its companion behind.
@@ -151,9 +150,8 @@ export class KeyspaceAdmin implements DirectKeyspaces {
         throw new HoldfastError('HF_UNSUPPORTED', { detail });
       }
       const companion = companionName(owner.record);
-      if (await this.#open(companion, owner, options)) return companion;
-    }
-    throw new HoldfastError('HF_CONFLICT');
+      return (await this.#open(companion, owner, options)) ? companion : CONFLICT;
+    });
   }
 
   /** As {@link openCompanion}, also for a staging keyspace that will get a free name, and so keeps its companion. @returns its id */
@@ -340,14 +338,13 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     revision: number,
     options: CallOptions = {},
   ): Promise<void> {
-    for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    return compareAndSet(this.#transport, options, async () => {
       const stored = await this.#read(name, options);
-      if (stored?.record.id !== id || stored.record.state !== 'active') return;
+      if (stored?.record.id !== id || stored.record.state !== 'active') return undefined;
       const restoredAt = Math.max(revision, (stored.record.restoredAt ?? 0) + 1);
       const record = { ...stored.record, restoredAt };
-      if ((await this.#change(record, stored.revision, options)) !== undefined) return;
-    }
-    throw new HoldfastError('HF_CONFLICT');
+      return (await this.#change(record, stored.revision, options)) === undefined ? CONFLICT : undefined;
+    });
   }
 
   /** Records whether a keyspace exceeds its quota, unless its record has changed since this revision. */

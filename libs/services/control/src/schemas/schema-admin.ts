@@ -20,6 +20,7 @@ import { copyBytes, EMPTY_BYTES, formatKey, fromHex, type KeyspaceId, toHex } fr
 import { parseJson } from '@holdfast/json';
 import { Pacer } from '@holdfast/expression';
 import { createDefinition, Schema, type SchemaDefinition, SchemaError } from '@holdfast/schema';
+import { compareAndSet, CONFLICT } from '@holdfast/transactions';
 import {
   type CallOptions,
   execute,
@@ -68,8 +69,6 @@ import { isRetypedIndex } from '../indexes/index-info.ts';
 
 type Stored = StoredRecord<SchemaRecord>;
 
-/** How often a change is recorded again while other clients keep changing the record. */
-const CHANGE_ATTEMPTS = 8;
 /** The hexadecimal keys of the violations in a record. */
 const LISTED_KEY_CHARS = 128 * 1024;
 const APPLYING = 'the change of the schema is being applied';
@@ -209,24 +208,23 @@ export class SchemaAdmin implements DirectSchemas {
     await checkNotRestoring(this.#transport, options);
     const owner = await this.#keyspaces.findById(keyspace, options);
     const key = owner?.table?.key;
-    for (let attempt = 0; attempt < CHANGE_ATTEMPTS; attempt++) {
+    return compareAndSet(this.#transport, options, async () => {
       const before = await this.#read(keyspace, options);
       const { definition: current, version, previous } = before?.record ?? {};
       const own = wanted === 'current' ? current : wanted;
       const definition = key === undefined ? own : { ...(own ?? ANY_ITEM), key };
       const isSame = current?.text === definition?.text && (key === undefined || current?.key !== undefined);
-      if (isSame && before === undefined) return;
+      if (isSame && before === undefined) return undefined;
       const canRetype = !isSame && owner !== undefined && [current, definition].some(affectsBinding);
       const users = canRetype ? await this.#refuseRetyping(owner, current, definition, options) : undefined;
       const record = { keyspace, definition, previous: version === undefined ? previous : current };
       const isCurrent = isSame && !(await this.#awaitsRecovery(before, options));
       const stored = isCurrent ? before : await this.#record(record, before, options, users);
-      if (stored === undefined) continue;
+      if (stored === undefined) return CONFLICT;
       const refusal = await afterChange(APPLYING, () => this.#apply(stored, options));
       if (refusal !== undefined) throw refusal;
-      return;
-    }
-    throw new HoldfastError('HF_CONFLICT', { detail: 'other requests keep changing the schema' });
+      return undefined;
+    });
   }
 
   /**

@@ -129,7 +129,12 @@ it.each([false, true])(
     const pausing = new Promise<() => void>((resolve) => (paused = resolve));
     const clock = { monotonicMs: () => 0, schedule: (_: number, task: () => void) => paused(task) };
     const submit = client.submit.bind(client);
-    const transport = { submit, deadlineMs: 5000, parts: () => undefined } as unknown as Transport;
+    const transport = {
+      ...client.world,
+      submit,
+      deadlineMs: 5000,
+      parts: () => undefined,
+    } as unknown as Transport;
     const statements = new IndexStatements(
       client.statements,
       new IndexAdmin(transport, client.keyspaceAdmin),

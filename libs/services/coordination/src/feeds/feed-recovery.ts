@@ -1,3 +1,4 @@
+import { CONFLICT } from '@holdfast/transactions';
 import type { Transport } from '@holdfast/transport';
 import { LOG_SOURCE } from '../change-logs/change-logs.ts';
 import {
@@ -75,16 +76,16 @@ export class FeedRecovery {
   async fail(feed: FeedRecord, options: RequestOptions): Promise<void> {
     const call = new Call(this.#transport, options);
     const { definition, progress } = toRows(feed);
-    for (;;) {
+    return call.compareAndSet(async () => {
       const { record } = await readProducer<FollowedChanges, FeedCheckpoint>(feed, call);
       if (record?.checkpoint.startRevision !== feed.checkpoint.startRevision || record.failure !== undefined)
-        return;
+        return undefined;
       const draft = new Draft()
         .check(definition, record.revision)
         .check(progress, record.progressRevision)
         .put(progress, { checkpoint: record.checkpoint, failure: 'restored' })
         .put(toEntry(feed), record.owner ?? null);
-      if ((await call.commit(deleteHold(draft, feed))).succeeded) return;
-    }
+      return (await call.commit(deleteHold(draft, feed))).succeeded ? undefined : CONFLICT;
+    });
   }
 }

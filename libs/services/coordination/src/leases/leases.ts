@@ -1,5 +1,6 @@
 import { utf8 } from '@holdfast/io';
 import { encodeFieldCondition } from '@holdfast/query';
+import { CONFLICT } from '@holdfast/transactions';
 import {
   HoldfastError,
   PatchFlag,
@@ -89,7 +90,7 @@ export class Leases {
     call: Call,
     permit: RevokeOptions['permit'],
   ): Promise<{ readonly revision: number }> {
-    for (;;) {
+    return call.compareAndSet(async () => {
       const attachments = await this.#readAll(id, call);
       const attached = await findAttached(id, attachments.entries, call);
       if (permit !== undefined) {
@@ -98,8 +99,8 @@ export class Leases {
         for (const { keyspace, name } of locks) permit(keyspace, utf8(name));
       }
       const { succeeded, revision } = await endLease(id, attachments, attached, call);
-      if (succeeded) return { revision };
-    }
+      return succeeded ? { revision } : CONFLICT;
+    });
   }
 
   /** @throws HoldfastError `HF_LEASE_NOT_FOUND` */

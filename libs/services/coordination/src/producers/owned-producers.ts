@@ -1,3 +1,4 @@
+import { CONFLICT } from '@holdfast/transactions';
 import type { Transport } from '@holdfast/transport';
 import { hasCode } from '@holdfast/wire';
 import { FEED_KIND } from '../feeds/feed.ts';
@@ -82,12 +83,13 @@ export class OwnedProducers {
   async #stop(id: ProducerId): Promise<void> {
     const call = new Call(this.#transport, {});
     const draftStop = id.kind === FEED_KIND.name ? draftPause : draftFailure;
-    for (;;) {
+    return call.compareAndSet(async () => {
       const { record, nowMs } = await readProducer(id, call);
-      if (record === undefined || (record.failure ?? record.pauseReason) !== undefined) return;
+      if (record === undefined || (record.failure ?? record.pauseReason) !== undefined) return undefined;
       const end = await findKeyEnd(record.owner, call);
-      if (end.atMs > nowMs || (await call.commit(draftStop(id, record, end.reason))).succeeded) return;
-    }
+      if (end.atMs > nowMs) return undefined;
+      return (await call.commit(draftStop(id, record, end.reason))).succeeded ? undefined : CONFLICT;
+    });
   }
 }
 

@@ -1,5 +1,6 @@
 import { JOBS_KEYSPACE } from '@holdfast/catalog';
 import { assert } from '@holdfast/io';
+import { CONFLICT } from '@holdfast/transactions';
 import type { Named, RequestedStep } from '@holdfast/transport';
 import type { ListQueuesRequest } from '../coordination.ts';
 import { checkInteger, checkName, MESSAGE_BYTES_MAX, MESSAGES_MAX } from '../limits.ts';
@@ -99,7 +100,7 @@ export class Producers<Definition, Checkpoint> {
     const keyspace = await this.#directory.name(named.keyspace, call);
     const rows = toRows(id);
     const { owner } = call.options;
-    for (;;) {
+    return call.compareAndSet(async () => {
       const reading = await readProducer<Definition, Checkpoint>(id, call);
       const old = reading.record;
       const draft = new Draft().check(rows.definition, old?.revision ?? false);
@@ -122,12 +123,12 @@ export class Producers<Definition, Checkpoint> {
       if (checkpoint !== undefined)
         draft.check(rows.progress, old?.progressRevision ?? false).put(rows.progress, { checkpoint });
       const { succeeded, revision } = await call.commit(draft);
-      if (!succeeded) continue;
+      if (!succeeded) return CONFLICT;
       const progress =
         checkpoint === undefined ? {} : { checkpoint, failure: undefined, progressRevision: revision };
       const record = { ...old, ...progress, ...row, name: id.name, revision };
       return { record: record as ProducerRecord<Definition, Checkpoint>, isCreated: old === undefined };
-    }
+    });
   }
 
   /**
@@ -143,14 +144,14 @@ export class Producers<Definition, Checkpoint> {
   ): Promise<boolean> {
     const id = await this.#find(named, call);
     const { definition, progress } = toRows(id);
-    for (;;) {
+    return call.compareAndSet(async () => {
       const old = await call.read<DefinitionRow<Definition>>(definition);
       if (old === undefined) return false;
       const draft = new Draft().check(definition, old.revision).delete(definition).delete(progress);
       await prepare?.(draft, id, old.value.definition);
       this.#record(draft, 'delete', id.name, old.value);
-      if ((await call.commit(unregister(draft, id, old.value.owner))).succeeded) return true;
-    }
+      return (await call.commit(unregister(draft, id, old.value.owner))).succeeded || CONFLICT;
+    });
   }
 
   /**
@@ -172,7 +173,7 @@ export class Producers<Definition, Checkpoint> {
   ): Promise<ProducerRecord<Definition, Checkpoint> | undefined> {
     const id = await this.#find(named, call);
     const rows = toRows(id);
-    for (;;) {
+    return call.compareAndSet(async () => {
       const { record, nowMs } = await readProducer<Definition, Checkpoint>(id, call);
       if (record === undefined) return undefined;
       const draft = new Draft()
@@ -185,8 +186,8 @@ export class Producers<Definition, Checkpoint> {
         .put(toEntry(id), record.owner ?? null);
       this.#record(draft, verb, id.name, record);
       const { succeeded, revision } = await call.commit(draft);
-      if (succeeded) return { ...record, checkpoint, progressRevision: revision };
-    }
+      return succeeded ? { ...record, checkpoint, progressRevision: revision } : CONFLICT;
+    });
   }
 
   /** A page is one snapshot. It is shorter than the limit if the definitions are large. */

@@ -1,4 +1,5 @@
 import type { Random } from '@holdfast/io';
+import { CONFLICT } from '@holdfast/transactions';
 import type { Delivery, Named, NewMessage, Transport } from '@holdfast/transport';
 import { badRequest } from '@holdfast/wire';
 import type {
@@ -175,7 +176,7 @@ export class Queues {
     );
     const named = ids && [...new Set(ids)].map(parseMessageId);
     const keys = await this.#findReadable(selection, call);
-    for (;;) {
+    return call.compareAndSet(async () => {
       const found: readonly (Row<Message> | undefined)[] =
         named === undefined
           ? (await call.scan<Message>(keys.in('dead'), { rowsMax: limit, bytesMax: MESSAGE_BYTES_MAX })).rows
@@ -193,10 +194,10 @@ export class Queues {
         removed.push(formatMessageId(row.value));
       }
       if (removed.length === 0) return removed;
-      if (!(await call.commit(writer.finish())).succeeded) continue;
+      if (!(await call.commit(writer.finish())).succeeded) return CONFLICT;
       this.committed(keys, writer);
       return removed;
-    }
+    });
   }
 
   async stats(queue: Named, call: Call): Promise<QueueStats> {
@@ -227,15 +228,15 @@ export class Queues {
     if (delayMs !== undefined) checkInteger('the delay', delayMs, 0, DELAY_MS_MAX);
     const id = parseMessageId(request.id);
     const keys = await this.find(request, call);
-    for (;;) {
+    return call.compareAndSet(async () => {
       const found = await findMessage(keys, id, call);
       if (found?.row === undefined) return { isChanged: false, state: found?.state };
       const writer = new QueueWriter(new Draft(), keys);
       changeWaiting(writer, found, delayMs);
-      if (!(await call.commit(writer.finish())).succeeded) continue;
+      if (!(await call.commit(writer.finish())).succeeded) return CONFLICT;
       this.committed(keys, writer);
       return { isChanged: true, state: found.state };
-    }
+    });
   }
 
   async replace(queue: Named, message: NewMessage, call: Call): Promise<Replaced> {
@@ -244,7 +245,7 @@ export class Queues {
     if (deduplicationId === undefined) throw badRequest('a replacement needs a deduplication id');
     const keys = await this.find(queue, call);
     const marker = keys.in('accepted', deduplicationId);
-    for (;;) {
+    return call.compareAndSet(async () => {
       const accepted = await call.read<Accepted>(marker);
       const found = accepted && (await findMessage(keys, toAcceptedId(accepted), call));
       const writer = new QueueWriter(new Draft().check(marker, accepted?.revision ?? false), keys);
@@ -253,11 +254,11 @@ export class Queues {
       // The id must outlast the delay, or the next replacement would not find this message.
       writer.draft.put(marker, 0, message.deduplicationMs ?? delayMs + DEDUPLICATION_MS_DEFAULT);
       const { succeeded, revision } = await call.commit(writer.finish());
-      if (!succeeded) continue;
+      if (!succeeded) return CONFLICT;
       this.committed(keys, writer);
       const replacedId = found?.row === undefined ? undefined : formatMessageId(found.message);
       return { id: formatMessageId({ revision, index: 0 }), replacedId };
-    }
+    });
   }
 
   async purge(request: PurgeRequest, call: Call): Promise<Purged> {

@@ -1,4 +1,5 @@
 import { assert, copyBytes, decodeUtf8, type KeyspaceId, utf8 } from '@holdfast/io';
+import { compareAndSet, type CONFLICT } from '@holdfast/transactions';
 import {
   asIs,
   type CallOptions,
@@ -76,6 +77,11 @@ export class Call {
   /** A call with a whole deadline, for what follows a wait. */
   restart(changes: RequestOptions = {}): Call {
     return new Call(this.transport, { ...this.options, ...changes });
+  }
+
+  /** Repeats a read and a commit that checks it, until the deadline. */
+  compareAndSet<R>(attempt: () => Promise<R | typeof CONFLICT>): Promise<R> {
+    return compareAndSet(this.transport, this.remaining, attempt);
   }
 
   async execute(operation: Operation): Promise<OpResult> {

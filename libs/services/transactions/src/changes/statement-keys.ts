@@ -19,7 +19,7 @@ import {
   RESULT_TYPE,
   type StepResult,
 } from '@holdfast/wire';
-import { mayHaveNextAttempt, toAttemptKey } from '../retry/attempt-keys.ts';
+import { mayHaveNextAttempt, toAttemptKey } from '../retry/format-6-attempts.ts';
 
 /** An idempotency key for one request and its repetitions. */
 export function generateStatementKey(random: Random): Idempotency {

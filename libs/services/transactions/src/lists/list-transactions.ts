@@ -1,5 +1,5 @@
-import type { CallRecordRow, RecordedCall } from '@holdfast/control';
 import { type Random, type Revision, utf8 } from '@holdfast/io';
+import type { CallRecordRow, RecordedCall } from './call-record.ts';
 import {
   checkList,
   isWritingList,

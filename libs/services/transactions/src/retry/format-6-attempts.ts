@@ -1,12 +1,11 @@
 /**
- * A transaction that cancels or reschedules messages checks the rows in which it has found them. If one has moved, that failure is
- * recorded under the idempotency key, so the next attempt needs another key. Every copy of the request passes the same keys in the
- * same order, and a lookup of its outcome follows them. Gateways of 0.1.0 use the same keys, so only one release applies a request.
+ * Format 6 records the failure of an optimistic check, as in a transaction that has cancelled a message just after it has moved. A request
+ * that gets such a record continues with the next key of a series, as the gateways of 0.1.0 do, and a lookup of its outcome follows them.
  */
 import { base64Url, concatBytes, pureKernels, utf8 } from '@holdfast/io';
 import { type OperationRecord, OpKind } from '@holdfast/wire';
 
-export const TRANSACTION_ATTEMPTS_MAX = 16;
+export const FORMAT_6_ATTEMPTS_MAX = 16;
 /** After the name of a queue and U+0000, this is a key without a row, above all its others. Every attempt checks it. */
 export const QUEUE_END = '~';
 

@@ -1,4 +1,4 @@
-import { decodeInt64 } from '@holdfast/io';
+import { countWhile, decodeInt64 } from '@holdfast/io';
 import {
   isStepKind,
   OpKind,
@@ -15,15 +15,22 @@ import { encodeStoredValue } from '../../base/stored-value.ts';
 /** What a check or a step usually needs in a command besides its key and its value. */
 const PART_BYTES = 64;
 
-/** Adds a transaction and its steps to a command. @param expiryOf the time of expiry for a time to live */
+/**
+ * Adds a transaction and its steps to a command.
+ *
+ * @param computeExpiry the time of expiry for a time to live
+ * @param allChecks with those of other ranges, if this one decides for them
+ */
 export function addTransaction(
   command: CommandBuilder,
   { checks, success, failure }: Transaction,
   computeExpiry: (ttlMs: number) => number,
+  allChecks: Transaction['checks'] = checks,
 ): void {
   const parts = [...checks, ...success, ...failure];
   command.expect(parts.reduce((sum, { key, value }) => sum + PART_BYTES + key.length + value.length, 0));
-  command.transaction(checks.length, success.length, failure.length);
+  const optimistic = countWhile(allChecks, ({ isOptimistic }) => isOptimistic === true);
+  command.transaction(checks.length, success.length, failure.length, optimistic);
   for (const { keyspace, key, condition, revision, value, isRequired } of checks) {
     command.check(keyspace, key, conditionInLog(condition), revision, value, isRequired);
   }

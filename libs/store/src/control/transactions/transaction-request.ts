@@ -115,5 +115,11 @@ export function addOwnPart(
   if (request.isNamed) request.addRecord(command);
   if (votes !== undefined) command.note(MutationKind.decide, encodeVotes(votes));
   if (request.single !== undefined) request.single(command);
-  else addTransaction(command, own.transaction, (ttlMs) => time.computeExpiry(ttlMs));
+  else
+    addTransaction(
+      command,
+      own.transaction,
+      (ttlMs) => time.computeExpiry(ttlMs),
+      request.transaction.checks,
+    );
 }

@@ -179,8 +179,8 @@ export class CommandBuilder {
   }
 
   /** The caller adds the steps immediately afterwards: checks, success, failure. */
-  transaction(checks: number, success: number, failure: number): void {
-    const at = this.#openRaw(MutationKind.transaction, EMPTY_BYTES, STEP_COUNTS_BYTES, 0);
+  transaction(checks: number, success: number, failure: number, optimisticChecks = 0): void {
+    const at = this.#openRaw(MutationKind.transaction, EMPTY_BYTES, STEP_COUNTS_BYTES, optimisticChecks);
     this.#view.setUint16(at, checks, true);
     this.#view.setUint16(at + 2, success, true);
     this.#view.setUint16(at + 4, failure, true);

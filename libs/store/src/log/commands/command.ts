@@ -15,7 +15,8 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * delete, get    tree key
  * increment      tree key            i64 delta | u64 expiry of a counter that begins, ms since 1970, 0 = never
  * check          tree key            value to compare with (`valueEquals`), `SeenRows`, `SeenMatches`, `SeenAnswer`, or an expression (`matches`)
- * transaction                        u16 checks | u16 success | u16 failure: numbers of its steps, which follow
+ * transaction                        u16 checks | u16 success | u16 failure: numbers of its steps, which follow. Condition revision:
+ *                                    the number of optimistic checks, with those of other ranges
  * idempotencyKey idempotency key     fingerprint | u64 expiry, ms since 1970: applies to the next op
  * expire         expiry key          condition revision: the version to remove
  * deleteRange    first tree key      u32 most keys | tree key after the last; the only op of its command

@@ -7,6 +7,7 @@ import {
   type Command,
   condition,
   createIndex,
+  createOptimistically,
   createWithResult,
   decideGroup,
   patch,
@@ -553,6 +554,12 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
     createWithResult('0', 1),
     createWithResult('1', 2),
     createWithResult('2', 3),
+  ],
+  'the failure of an optimistic check is not recorded': [
+    put(['{}']),
+    createOptimistically('0', '1'),
+    createOptimistically('1', '0'),
+    createOptimistically('1', '2'),
   ],
   'the keys of a table': [
     setSchema('{}', [

@@ -374,6 +374,20 @@ export function createWithResult(key: string, resultBytes: number): Command {
   ];
 }
 
+/** The first of the two checks is optimistic. */
+export function createOptimistically(first: string, second: string): Command {
+  return [
+    `create ${second} unless ${first} exists`,
+    (command) => {
+      command.idempotencyKey(utf8('once'), new Uint8Array(FINGERPRINT_BYTES), 2 ** 45, false);
+      command.transaction(2, 1, 0, 1);
+      for (const key of [first, second])
+        command.check(KEYSPACE, utf8(key), ConditionKind.absent, 0, EMPTY_BYTES);
+      command.put(KEYSPACE, utf8(second), utf8(JSON_TYPE), utf8('{}'), 0);
+    },
+  ];
+}
+
 function encodeHead(serial: number, members: readonly MemberHead[]): Uint8Array {
   const id = encodeTransactionId(rangeId(9), 1, serial);
   return encodePrepareHead({ id, anchor: dataKey(1000, utf8('anchor')), members });

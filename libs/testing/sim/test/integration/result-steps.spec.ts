@@ -10,7 +10,7 @@ import {
   StepKind,
   TRANSACTION_BYTES_MAX,
 } from '@holdfast/wire';
-import { expect, it } from 'vitest';
+import { describe, expect, it } from 'vitest';
 import { SimDisk } from '../../src/index.ts';
 import { BackupCluster } from '../../testing/backup-cluster.ts';
 
@@ -72,6 +72,34 @@ it.each([
       expect(await repeat()).toMatchObject({ succeeded: true, replayed: true, last });
   };
   await cluster.settle(run());
+});
+
+describe.each([
+  ['one range', 'z1', 'z2'],
+  ['several ranges', 'a', 'z2'],
+])('an optimistic check in %s', (_, taken, free) => {
+  const outdated = { ...absent(taken), isOptimistic: true };
+  const current = { ...outdated, condition: Condition.exists };
+  /** What two attempts with one idempotency key get. */
+  async function send(first: RequestedCheck[], commandVersion: 6 | 7) {
+    const cluster = new BackupCluster(1, createStore(), { commandVersion, finalize: 'manual' });
+    await cluster.settle(attempt(cluster, 'first', [], [put(taken), put(free)]));
+    const failed = await cluster.settle(attempt(cluster, 'once', first, [put(free)]));
+    expect(failed).toMatchObject({ succeeded: false, replayed: false });
+    return cluster.settle(attempt(cluster, 'once', [current], [put(free)]));
+  }
+
+  it('leaves no record if it fails', async () => {
+    expect(await send([outdated, absent(free)], 7)).toMatchObject({ succeeded: true, replayed: false });
+  });
+
+  it('does not keep the failure of a later check from being recorded', async () => {
+    expect(await send([current, absent(free)], 7)).toMatchObject({ succeeded: false, replayed: true });
+  });
+
+  it('is an ordinary check until the upgrade is finalized', async () => {
+    expect(await send([outdated], 6)).toMatchObject({ succeeded: false, replayed: true });
+  });
 });
 
 it('refuses a result that is not last, or not in the deciding range', async () => {

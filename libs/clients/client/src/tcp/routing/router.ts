@@ -408,15 +408,18 @@ function resolveTransaction(
     };
   };
   const transaction: Transaction = {
-    checks: checks.map(({ keyspace: name, key, condition, revision, value, isRequired, retryOf }) => ({
-      isRequired,
-      retryOf,
-      keyspace: resolveId(name),
-      key,
-      condition,
-      revision: revision ?? 0,
-      value: value ?? EMPTY_BYTES,
-    })),
+    checks: checks.map(
+      ({ keyspace: name, key, condition, revision, value, isRequired, isOptimistic, retryOf }) => ({
+        isRequired,
+        isOptimistic,
+        retryOf,
+        keyspace: resolveId(name),
+        key,
+        condition,
+        revision: revision ?? 0,
+        value: value ?? EMPTY_BYTES,
+      }),
+    ),
     success: omitRepeatedStatements(success.map(step)),
     failure: failure.map(step),
   };

@@ -1,5 +1,5 @@
 import { assert } from '@holdfast/io';
-import { decodeSequencedKey, type SequencedKey } from '@holdfast/wire';
+import { decodeSequencedKey, OPTIMISTIC_CHECK_VERSION, type SequencedKey } from '@holdfast/wire';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import { ConditionKind, MutationKind } from '../../../log/commands/command.ts';
 import type { MutationOutcome } from './outcome.ts';
@@ -46,6 +46,8 @@ export interface AtomicMutation {
   readonly idempotencyKey: IdempotencyKey | undefined;
   /** With a write that this range decides for others, too. */
   readonly votes?: Votes | undefined;
+  /** See `CheckStep.isOptimistic`. It counts those of all ranges. */
+  readonly optimisticChecks?: number | undefined;
   readonly checks: readonly Step[];
   readonly success: readonly Step[];
   readonly failure: readonly Step[];
@@ -87,6 +89,7 @@ export function readUnit(command: CommandReader): AtomicMutation {
       revision,
       idempotencyKey,
       votes,
+      optimisticChecks: command.version < OPTIMISTIC_CHECK_VERSION ? 0 : command.conditionRevision,
       checks: readSteps(command, checks),
       success: readSteps(command, success),
       failure: readSteps(command, failure),

@@ -1,5 +1,5 @@
 import { assert } from '@holdfast/io';
-import { RestoreFlag } from '@holdfast/wire';
+import { RestoreFlag, readTransactionAnswer } from '@holdfast/wire';
 import type { CommandOverlay } from './command-overlay.ts';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import { MutationKind, Resolution } from '../../../log/commands/command.ts';
@@ -207,8 +207,7 @@ export class MutationApplier {
     overlay: CommandOverlay,
     sink: MutationSink | undefined,
   ): void {
-    const isRecorded = findResult(unit) === undefined || toResolution(unit, outcome) === Resolution.success;
-    if (unit.idempotencyKey !== undefined && isRecorded)
+    if (unit.idempotencyKey !== undefined && isRecorded(unit, outcome))
       this.#state.getOutcomes(overlay).add(unit, unit.idempotencyKey, outcome, this.#state.rows);
     this.#answer(unit, outcome, sink);
   }
@@ -244,6 +243,15 @@ function hasEffects({ success, failure, idempotencyKey, votes }: AtomicMutation)
 function toResolution(unit: AtomicMutation, outcome: MutationOutcome): Resolution {
   if (outcome.verdict !== 'applied' || outcome.replayed) return Resolution.dropped;
   return hasSucceeded(unit, outcome) ? Resolution.success : Resolution.failure;
+}
+
+/** False for an attempt that its sender repeats with the same idempotency key. */
+function isRecorded(unit: AtomicMutation, outcome: MutationOutcome): boolean {
+  const resolution = toResolution(unit, outcome);
+  if (findResult(unit) !== undefined) return resolution === Resolution.success;
+  const { optimisticChecks = 0 } = unit;
+  if (optimisticChecks === 0 || resolution !== Resolution.failure) return true;
+  return (readTransactionAnswer(outcome.payload).failedCheck ?? 0) >= optimisticChecks;
 }
 
 /** Whether restored rows belong to a unique index. Such rows are written one by one, except into an empty range. */

@@ -411,8 +411,9 @@ const MessageStep_0ed1 = is.object({
   keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
   name: is.unicode,
 }, 'id', 'keyspace', 'name');
-const RequestedCheck_f4fd = is.object({
+const RequestedCheck_fd61 = is.object({
   condition: is.oneOf(0, 1, 2, 3, 4, 5, 6, 7, 8),
+  isOptimistic: is.boolean,
   isRequired: is.boolean,
   key: is.byteArray,
   keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
@@ -441,17 +442,17 @@ const Object_928e = is.object({
   keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
   name: is.unicode,
 }, 'delayMs', 'id', 'keyspace', 'name');
-const TransactionRequest_148a = is.object({
+const TransactionRequest_e24e = is.object({
   acknowledge: is.arrayOf(Delivery_a085),
   cancel: is.arrayOf(MessageStep_0ed1),
-  checks: is.arrayOf(RequestedCheck_f4fd),
+  checks: is.arrayOf(RequestedCheck_fd61),
   enqueue: is.arrayOf(PreparedMessage_3ae3),
   failure: is.arrayOf(RequestedStep_dbc2),
   fences: is.arrayOf(REFINED['Fence']),
   reschedule: is.arrayOf(Object_928e),
   success: is.arrayOf(RequestedStep_dbc2),
 }, 'checks', 'failure', 'success');
-const Variant_ac0a = is.object({
+const Variant_59af = is.object({
   afterRevision: is.number,
   beforeRevision: is.number,
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
@@ -475,7 +476,7 @@ const Variant_ac0a = is.object({
   repeatedSince: is.number,
   tenant: is.number,
   trace: OperationTrace_d852,
-  transaction: TransactionRequest_148a,
+  transaction: TransactionRequest_e24e,
 }, 'key', 'keyspace', 'kind', 'transaction');
 const Variant_dbbf = is.object({
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
@@ -548,7 +549,7 @@ const Variant_8ed3 = is.object({
   trace: OperationTrace_d852,
   value: is.byteArray,
 }, 'key', 'keyspace', 'kind', 'value');
-const Variants_0882 = is.byKind({
+const Variants_5ce3 = is.byKind({
   10: Variant_3b63,
   11: Variant_3b63,
   12: Variant_5651,
@@ -568,7 +569,7 @@ const Variants_0882 = is.byKind({
   4: Variant_9fb4,
   5: Variant_7532,
   6: Variant_fa6f,
-  7: Variant_ac0a,
+  7: Variant_59af,
   8: Variant_5365,
   9: Variant_dbbf,
 });
@@ -1412,7 +1413,7 @@ export const CLIENT = {
   queues: throws({ options: is.optional(Object_81b1) }),
   batch: throws({  }),
   operation: rejects({ idempotencyKey: is.unicode, options: is.optional(CallOptions_1bec) }),
-  execute: rejects({ operation: Variants_0882, signal: is.optional(AbortSignalLike_a4c7) }),
+  execute: rejects({ operation: Variants_5ce3, signal: is.optional(AbortSignalLike_a4c7) }),
   watch: throws({ query: WatchQuery_80fe, sink: WatchSink_0357 }),
 };
 export const STATEMENTS = {
@@ -1672,10 +1673,10 @@ export const REPLICAS = {
   compact: rejects({ keyspace: REFINED['KeyspaceId'], node: REFINED['NodeId'], name: is.unicode, options: is.optional(CallOptions_1bec) }),
   skipEntry: rejects({ range: REFINED['RangeId'], entry: REFINED['skipEntry(entry)'], options: is.optional(SkipEntryOptions_dca3) }),
 };
-export const SUBMIT = throws({ operation: Variants_0882, sink: OpSink_566c, tag: is.optional(is.number) });
+export const SUBMIT = throws({ operation: Variants_5ce3, sink: OpSink_566c, tag: is.optional(is.number) });
 export const IN_ORDER = {
   cancel: throws({ ticket: REFINED['cancel(ticket)'], serial: is.number, cause: is.anything }),
-  submit: throws({ operation: Variants_0882, sink: OpSink_566c, tag: is.number }),
+  submit: throws({ operation: Variants_5ce3, sink: OpSink_566c, tag: is.number }),
 };
 export const SYNC_CLIENT = {
   keyspace: throws({ name: is.unicode, codec: is.optional(REFINED['Codec']) }),

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs';
+import { readFileSync, statSync } from 'node:fs';
 import { hostname, userInfo } from 'node:os';
 import { join } from 'node:path';
 import type { AuditOrigin } from '@holdfast/audit';
@@ -30,7 +30,8 @@ export interface ConnectionOptions {
 
 export interface Target {
   readonly url: string;
-  readonly token: string | undefined;
+  /** A function reads a file, so that a long command follows a rotation. */
+  readonly token: string | (() => string) | undefined;
   /** Certificate, key and authority in PEM, for data nodes with TLS. */
   readonly tls: TlsIdentity | undefined;
   /** For an `https://` address: a private authority, and a client certificate with its key, in PEM. */
@@ -88,11 +89,31 @@ export function resolveTarget(options: ConnectionOptions, environment: Environme
   const [token, file] = tokens.find(([one, other]) => one !== undefined || other !== undefined) ?? [];
   return {
     url,
-    // During a rotation, the file also has the other token.
-    token: token ?? (file === undefined ? undefined : readText(file).split(/\r?\n/, 1)[0]),
+    token: token ?? (file === undefined ? undefined : followTokenFile(file)),
     tls: readTls(environment),
     https: url.startsWith('https:') ? readHttps(options, environment, profile) : undefined,
     deadlineMs: options.deadlineMs ?? DEADLINE_MS_DEFAULT,
+  };
+}
+
+export function currentToken({ token }: Pick<Target, 'token'>): string | undefined {
+  return typeof token === 'function' ? token() : token;
+}
+
+/** @throws UsageError if the file cannot be read now. */
+export function followTokenFile(path: string): () => string {
+  // During a rotation, the file also has the other token.
+  const read = (): string => readText(path).split(/[,\s]/, 1)[0];
+  let token = read();
+  // A pipe, such as that of `<(command)`, can be read only once.
+  if (!statSync(path).isFile()) return () => token;
+  return () => {
+    try {
+      token = read() || token;
+    } catch {
+      // The file is being replaced.
+    }
+    return token;
   };
 }
 

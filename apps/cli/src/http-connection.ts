@@ -13,7 +13,7 @@ import type { Outcome } from '@holdfast/client';
 import { asError } from '@holdfast/io';
 import { createParser, type EventSourceMessage } from 'eventsource-parser';
 import { ClusterError } from './cluster-error.ts';
-import { splitAddresses, type Target } from './connection.ts';
+import { currentToken, splitAddresses, type Target } from './connection.ts';
 
 /** Extra time for the response after the deadline of the cluster, in milliseconds. */
 const GRACE_MS = 2000;
@@ -51,11 +51,10 @@ export class HttpConnection implements AsyncDisposable {
   /** The one in use is first. */
   readonly #origins: string[];
   readonly #agent: HttpAgent;
-  readonly #headers: Readonly<Record<string, string>>;
-  readonly #timeoutMs: number;
+  readonly #token: Target['token'];
+  readonly #deadlineMs: number;
 
   constructor({ url, token, https: tls, deadlineMs }: Target) {
-    this.#timeoutMs = deadlineMs + GRACE_MS;
     this.#origins = splitAddresses(url).map((one) => new URL(one).origin);
     this.#agent = url.startsWith('https:')
       ? new HttpsAgent({
@@ -63,10 +62,8 @@ export class HttpConnection implements AsyncDisposable {
           secureContext: createSecureContext({ ...tls, allowPartialTrustChain: true }),
         })
       : new HttpAgent({ keepAlive: true });
-    this.#headers = {
-      'holdfast-deadline-ms': String(deadlineMs),
-      ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
-    };
+    this.#deadlineMs = deadlineMs;
+    this.#token = token;
   }
 
   /** Returns a successful response, from the first address that accepts a connection. */
@@ -83,7 +80,8 @@ export class HttpConnection implements AsyncDisposable {
   }
 
   async #requestOnce(request: Request): Promise<Response<Buffer>> {
-    const timeoutMs = this.#timeoutMs + Math.floor((request.body?.length ?? 0) / UPLOAD_BYTES_PER_MS);
+    const timeoutMs =
+      this.#deadlineMs + GRACE_MS + Math.floor((request.body?.length ?? 0) / UPLOAD_BYTES_PER_MS);
     const timeout = new AbortController();
     const timer = setTimeout(() => timeout.abort(new Error(`no response within ${timeoutMs} ms`)), timeoutMs);
     try {
@@ -145,7 +143,12 @@ export class HttpConnection implements AsyncDisposable {
     signal: AbortSignal,
   ): Promise<Response<AsyncIterable<Buffer>>> {
     const isSecure = this.#agent instanceof HttpsAgent;
-    const options = { agent: this.#agent, method, path, headers: { ...this.#headers, ...headers }, signal };
+    const token = currentToken({ token: this.#token });
+    const common = {
+      'holdfast-deadline-ms': String(this.#deadlineMs),
+      ...(token !== undefined && { authorization: `Bearer ${token}` }),
+    };
+    const options = { agent: this.#agent, method, path, headers: { ...common, ...headers }, signal };
     const response = await new Promise<IncomingMessage>((resolve, reject) => {
       // Nothing is sent before the connection is established.
       let outcome: Outcome = 'not_applied';

@@ -14,6 +14,7 @@ import {
   type ConnectionOptions,
   connectTo,
   connectToNodes,
+  followTokenFile,
   isGateway,
   resolveTarget,
   type Target,
@@ -93,12 +94,9 @@ async function findNodes(gateway: Target): Promise<Target> {
   return { ...gateway, url: `holdfast://${addresses.join(',')}`, token };
 }
 
-function clientToken(): string | undefined {
+function clientToken(): Target['token'] {
   const { HOLDFAST_CLIENT_TOKEN: token, HOLDFAST_CLIENT_TOKEN_FILE: file } = process.env;
-  return (
-    token ??
-    (file === undefined ? undefined : decodeFile(readFileSync(file), file).trim().split(/[,\s]/, 1)[0])
-  );
+  return token ?? (file === undefined ? undefined : followTokenFile(file));
 }
 
 /** Reads keys of 64 hexadecimal digits, as `openssl rand -hex 32` prints them. */

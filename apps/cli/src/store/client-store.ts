@@ -19,7 +19,7 @@ import {
 import type { WriteFailure } from '@holdfast/import';
 import { EMPTY_BYTES } from '@holdfast/io';
 import { toClusterError, isOfConnection } from '../client-error.ts';
-import { type ConnectionOptions, connectTo, isGateway, resolveTarget } from '../connection.ts';
+import { type ConnectionOptions, connectTo, currentToken, isGateway, resolveTarget } from '../connection.ts';
 import {
   type Change,
   type Entry,
@@ -47,7 +47,7 @@ export class ClientStore implements AsyncDisposable {
     const target = resolveTarget(options, process.env);
     return new ClientStore(
       await connectTo(target),
-      isGateway(target) ? `gateway ${target.token ?? ''}` : 'nodes',
+      isGateway(target) ? `gateway ${currentToken(target) ?? ''}` : 'nodes',
     );
   }
 

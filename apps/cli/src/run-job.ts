@@ -45,6 +45,10 @@ export async function fetchJob(admin: HttpConnection, id: string): Promise<Job> 
   return (await admin.json({ method: 'GET', path: `/v1/jobs/${encodeURIComponent(id)}` })) as Job;
 }
 
+export async function changeJob(admin: HttpConnection, id: string, action: 'cancel' | 'retry'): Promise<Job> {
+  return (await admin.json({ method: 'POST', path: `/v1/jobs/${encodeURIComponent(id)}:${action}` })) as Job;
+}
+
 /** @throws ClusterError when the job has not succeeded */
 export async function awaitJob(admin: HttpConnection, begun: Job, output: Output): Promise<Job> {
   let job = begun;

@@ -25,7 +25,7 @@ const COMMANDS: Readonly<Record<string, RegExp>> = {
   'holdfast job schedule list': /NAME/,
   'holdfast job start backup': /backup .*done/,
   'holdfast job start backup-drill': /backup-drill .*done/,
-  'holdfast job retry ID': /backup-drill .*(waiting|running|done)/,
+  'holdfast job retry ID': /backup-drill .*done/,
   'holdfast job start integrity-scan': /integrity-scan .*done/,
   'holdfast keyspace status NAME': /^3 /m,
   'holdfast keyspace delete NAME': /carts/,

@@ -138,8 +138,7 @@ it('a half-applied statement returns paused, and continues with its first NOW()'
   await using after = await target.connect('http://');
   const halfApplied = await listStates(after);
   expect(halfApplied.map(({ n }) => n).toSorted()).toEqual([0, 1]);
-  await holdfast(target, 'job', 'retry', id);
-  expect(await holdfast(target, 'job', 'watch', id)).toMatchObject({
+  expect(await holdfast(target, 'job', 'retry', id)).toMatchObject({
     state: 'done',
     result: { changed: rows },
   });

@@ -2,8 +2,9 @@ import type { Command } from 'commander';
 import { type AdminOptions, adminOptions, openAdmin } from '../admin-connection.ts';
 import { columns } from '../columns.ts';
 import { formatAttention } from '../format-advice.ts';
+import type { HttpConnection } from '../http-connection.ts';
 import type { Output } from '../output.ts';
-import { awaitJob, fetchJob, type Job, startJob } from '../run-job.ts';
+import { awaitJob, changeJob, fetchJob, type Job, startJob } from '../run-job.ts';
 import { parseParameters, wholeNumber } from '../usage-error.ts';
 import { addJobScheduleCommands } from './job-schedule-commands.ts';
 
@@ -27,11 +28,16 @@ export function addJobCommands(program: Command, output: Output): void {
     if (json === true) output.json(job);
     else output.line(formatTable([job]) + formatAttention(job.result ?? {}));
   };
-  const start = async (kind: string, parameters: object, options: StartOptions): Promise<void> => {
+  const follow = async (
+    options: StartOptions,
+    begin: (admin: HttpConnection) => Promise<Job>,
+  ): Promise<void> => {
     await using admin = await openAdmin(options);
-    const job = await startJob(admin, kind, parameters);
+    const job = await begin(admin);
     show(options, options.wait === false ? job : await awaitJob(admin, job, output));
   };
+  const start = (kind: string, parameters: object, options: StartOptions): Promise<void> =>
+    follow(options, (admin) => startJob(admin, kind, parameters));
 
   adminOptions(jobs.command('list'))
     .description('jobs, the newest first')
@@ -93,10 +99,7 @@ export function addJobCommands(program: Command, output: Output): void {
   adminOptions(jobs.command('watch'))
     .description('follow a job until it has ended; exits with 1 when it was not done')
     .argument('<id>')
-    .action(async (id: string, options: AdminOptions) => {
-      await using admin = await openAdmin(options);
-      show(options, await awaitJob(admin, await fetchJob(admin, id), output));
-    });
+    .action((id: string, options: AdminOptions) => follow(options, (admin) => fetchJob(admin, id)));
 
   adminOptions(jobs.command('show'))
     .description('describe a job')
@@ -106,19 +109,20 @@ export function addJobCommands(program: Command, output: Output): void {
       output.json(await fetchJob(admin, id));
     });
 
-  for (const [action, description] of [
-    ['cancel', 'end a job that waits or runs'],
-    ['retry', 'run a job again that has failed, from where it had come to'],
-  ] as const) {
-    adminOptions(jobs.command(action))
-      .description(description)
-      .argument('<id>')
-      .action(async (id: string, options: AdminOptions) => {
-        await using admin = await openAdmin(options);
-        const path = `/v1/jobs/${encodeURIComponent(id)}:${action}`;
-        show(options, (await admin.json({ method: 'POST', path })) as Job);
-      });
-  }
+  adminOptions(jobs.command('cancel'))
+    .description('end a job that waits or runs')
+    .argument('<id>')
+    .action(async (id: string, options: AdminOptions) => {
+      await using admin = await openAdmin(options);
+      show(options, await changeJob(admin, id, 'cancel'));
+    });
+
+  startOptions(jobs.command('retry'))
+    .description(
+      'run a job again that has failed, from where it had come to, and by default wait for its end',
+    )
+    .argument('<id>')
+    .action((id: string, options: StartOptions) => follow(options, (admin) => changeJob(admin, id, 'retry')));
 }
 
 function startOptions(command: Command): Command {

@@ -57,8 +57,11 @@ function describeBound(bound: string, { keyspaces }: RecoveryPlan): string {
   const key = decodeUserKey(treeKey);
   const known = keyspaces.find((keyspace) => keyspace.id === id);
   // Such an id is unused, or belongs to a deleted keyspace, to a unique index, or to a keyspace whose record is lost.
-  const unnamed = id === 0 ? 'the records of the cluster' : `the keys with the internal id ${id}`;
-  const name = known === undefined ? unnamed : `keyspace ${known.name}`;
+  if (known === undefined && id !== 0) {
+    const [previous] = keyspaces.filter((keyspace) => keyspace.id < id).sort((a, b) => b.id - a.id);
+    return previous === undefined ? 'the start of the keyspaces' : `a point after keyspace ${previous.name}`;
+  }
+  const name = known === undefined ? 'the records of the cluster' : `keyspace ${known.name}`;
   if (key.length === 0) return `the start of ${name}`;
   const text = decodeUtf8(key);
   return `${text === undefined ? `0x${Buffer.from(key).toString('hex')}` : JSON.stringify(text)} in ${name}`;

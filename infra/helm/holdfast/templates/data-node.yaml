@@ -10,7 +10,8 @@
 {{- else if $current -}}
 {{- $replicas = $current.spec.replicas -}}
 {{- end -}}
-{{- /* The controller restarts the last pod even if another is down. Without any ready pod, there is nothing to lose. */ -}}
+{{- /* The controller restarts the last pod even if another is down. Without any ready pod, there is nothing to lose.
+No pre-rollback hook repeats this: --rollback-on-failure runs it just when a new pod is not ready. */ -}}
 {{- $ready := dig "status" "readyReplicas" 0 $current | int -}}
 {{- $wanted := dig "spec" "replicas" 0 $current | int -}}
 {{- if and (gt $ready 0) (lt $ready $wanted) (ne (int .Values.forceRevision) .Release.Revision) -}}

@@ -1,3 +1,4 @@
+import { parseDurationMs } from '@holdfast/io';
 import { InvalidArgumentError } from 'commander';
 
 /** The command line, the configuration or the input is wrong. */
@@ -14,13 +15,11 @@ export function wholeNumber(min: number, max: number): (text: string) => number 
   };
 }
 
-const UNITS = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 } as const;
-
 /** An option parser for `500ms`, `30s`, `15m`, `2h` or `7d`. Returns milliseconds. */
 export function duration(text: string): number {
-  const [, digits, unit] = /^(\d{1,12})(ms|s|m|h|d)$/.exec(text) ?? [];
-  if (digits === undefined) throw new InvalidArgumentError('a number with a unit: 500ms, 30s, 15m, 2h, 7d.');
-  return Number(digits) * UNITS[unit as keyof typeof UNITS];
+  const ms = parseDurationMs(text);
+  if (ms === undefined) throw new InvalidArgumentError('a number with a unit: 500ms, 30s, 15m, 2h, 7d.');
+  return ms;
 }
 
 /**

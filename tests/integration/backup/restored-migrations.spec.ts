@@ -127,6 +127,14 @@ it.each([{}, { rollback: false, overwrite: true }, { part: { keyspace: 'a', pref
     })(),
 );
 
+it(
+  'does not report the doubts that the restore of another keyspace has left',
+  World.test(async (world) => {
+    await world.migrate({ '2.sql': append('a', 2) });
+    expect([await world.restore('a'), await world.restore('b')]).toEqual([LOOK, '']);
+  }),
+);
+
 const recreate = async ({ client }: World, name: string): Promise<unknown> => {
   await client.keyspaces.delete(name);
   return client.keyspaces.create(name);

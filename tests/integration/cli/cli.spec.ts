@@ -601,7 +601,7 @@ it('keeps the progress of a restore that a unique value has stopped', async () =
   const restore = ['backup', 'restore', file('seats'), '--keyspace', 'seats', '--overwrite'];
   expect((await run(...restore)).err).toContain('HF_NOT_UNIQUE');
   await put('b', 3);
-  expect(await run(...restore, '--resume')).toMatchObject({ code: 0, out: '1 rows restored\n' });
+  expect(await run(...restore, '--resume')).toMatchObject({ code: 0, out: '1 row restored\n' });
 });
 
 describe('access', () => {

@@ -1,12 +1,14 @@
 /** What an operator does with the command line and the admin app, once for each feature. `tests/long` has the faults. */
+import { once } from 'node:events';
 import { mkdtempSync, writeFileSync } from 'node:fs';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import type { AuditPage } from '@holdfast/audit';
 import { type GatewayClient, text } from '@holdfast/client';
 import { until } from '@holdfast/launcher';
-import { afterAll, beforeAll, describe, expect, it } from 'vitest';
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest';
 import { createApiKey } from '../../framework/api-keys.ts';
-import { command, type Ended } from '../../framework/command.ts';
+import { command, type Ended, startCommand } from '../../framework/command.ts';
 import { type LaunchedCluster, sharedProcess, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 
 interface Job {
@@ -84,6 +86,36 @@ describe('the command line', () => {
     expect(codes).toEqual([0, 0, 4]);
   });
 
+  it('follows the rotation of the key in --token-file during a watch', async () => {
+    await create('rotated');
+    const { id, key } = await createApiKey(cluster, { role: 'read', keyspace: 'rotated' });
+    const file = join(cluster.directory, 'watcher.key');
+    writeFileSync(file, key);
+    const rows = db.keyspace('rotated');
+    const { revision } = await rows.set('start', 0);
+    await rows.set('before', 1);
+    const args = `watch -k rotated --limit 2 --from ${revision} --token-file ${file} -u ${cluster.gatewayUrl}`;
+    const watch = startCommand(cluster.directory, args.split(' '));
+    onTestFinished(() => void watch.process.kill());
+    await once(watch.process.stdout, 'data');
+
+    const rotate = (overlap: string): Promise<string> => succeed(`api-key rotate ${id} --overlap ${overlap}`);
+    writeFileSync(file, await rotate('2s'));
+    // A stream of the same old secret shows when the gateway ends them.
+    const witness = await send(key, 'GET', `${cluster.gatewayUrl}/v1/keyspaces/rotated/watch`);
+    await witness.text();
+    await rows.set('after', 2);
+    expect(await watch.ended).toMatchObject({ code: 0, out: 'put\tbefore\t1\nput\tafter\t2\n' });
+  });
+
+  it('fails doctor while one of the gateways does not respond', async () => {
+    await using silent = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
+    await once(silent, 'listening');
+    const address = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
+    const { code, out } = await holdfast(`doctor --url ${cluster.gatewayUrl},${address}`);
+    expect({ code, out }).toEqual({ code: 1, out: expect.stringMatching(/^BAD .*gateway/m) });
+  });
+
   it('imports what it has exported', async () => {
     await create('exported');
     await succeed('keyspace create imported');
@@ -116,6 +148,31 @@ describe('jobs', () => {
     expect(await readNumbers('worked')).toEqual([1, 0]);
     expect(await runJob('restore', { keyspace: 'worked', rollback: true })).toMatchObject({ state: 'done' });
     expect(await readNumbers('worked')).toEqual([1, 2]);
+  });
+
+  it('show what a restore changes and what it leaves, and that a refused one has changed nothing', async () => {
+    await create('undone');
+    await succeed('job start backup');
+    await db.keyspace('undone').delete('a');
+    const restore = 'backup restore --keyspace undone --prefix a --overwrite';
+    const state = /^State: undone under "a" as of .*\nNot undone: rows that were added to undone later/;
+    expect(await succeed(`${restore} --dry-run`)).toMatch(/would add 1 row, replace 0 and remove 0\.\n$/);
+    expect(await holdfast(restore)).toEqual({
+      code: 0,
+      out: '1 row restored\n',
+      err: expect.stringMatching(state),
+    });
+
+    const refused = await runJob('restore', { keyspace: 'undone' });
+    expect(refused).toMatchObject({
+      state: 'failed',
+      error: { code: 'HF_CONFLICT', outcome: 'not_applied' },
+    });
+    // The error of a retry says nothing about the first run.
+    expect((await holdfast(`job retry ${refused.id}`)).code).toBe(1);
+    expect(await cluster.call(cluster.adminUrl, 'GET', `/v1/jobs/${refused.id}`)).not.toHaveProperty(
+      'error.outcome',
+    );
   });
 
   it.each([

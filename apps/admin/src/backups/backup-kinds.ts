@@ -11,7 +11,7 @@ import {
   type VerifiedBackup,
   verifyBackup,
 } from '@holdfast/backup';
-import type { Clock } from '@holdfast/io';
+import { type Clock, parseAgoMs } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import { HoldfastError, KEY_BYTES_MAX, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
@@ -25,8 +25,7 @@ const NAMED_MAX = 5;
 /** What the result of a restore lists of the things that need attention, in characters of JSON. The log has all of them. */
 const ATTENTION_CHARS_MAX = 10_000;
 
-const AGO = /^(\d{1,12})(ms|s|m|h|d) ago$/;
-const UNIT_MS: Readonly<Record<string, number>> = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+const MOMENT = 'a time like 2026-12-24T18:00:00Z or "2m ago"';
 
 const backupId = z.string().min(1).max(64).optional().describe('Default: the newest of this cluster.');
 const fromCluster = z
@@ -42,12 +41,19 @@ const restored = z
     from_cluster: fromCluster,
     at: z
       .union(
-        [z.iso.datetime({ offset: true }), z.string().regex(AGO)],
-        'a time like 2026-12-24T18:00:00Z or "2m ago"',
+        [
+          z.iso.datetime({ offset: true }),
+          z.string().refine((text) => parseAgoMs(text) !== undefined, MOMENT),
+        ],
+        MOMENT,
       )
       .optional()
       .describe('As it was at this moment, such as `2026-12-24T18:00:00Z` or `2m ago`.'),
-    before: key.optional().describe('As it was just before the latest change or the deletion of this key.'),
+    before: z
+      .int()
+      .min(1)
+      .optional()
+      .describe('As it was just before the change with this revision, which `backup-history` shows.'),
     revision: z.int().min(1).optional().describe('The `asOf` of a dry run, in place of `at` and `before`.'),
     dry_run: z.boolean().optional().describe('Change nothing. The result has the `changes` of a keyspace.'),
     keyspace: keyspaceName
@@ -125,11 +131,13 @@ export function backupKinds({ backups, ledger, clock, log }: BackupKindsParts): 
     parameters: restored,
     target: ({ keyspace, to = keyspace }) => (to === undefined ? 'restore' : `restore/${to}`),
     ...common,
+    // A restore of everything clears the cluster before it can be refused.
+    reportsOutcome: ({ keyspace }) => keyspace !== undefined,
     // The moment must not move while the job waits.
     complete(parameters) {
-      const [, digits, unit] = AGO.exec(parameters.at ?? '') ?? [];
-      if (digits === undefined) return Promise.resolve(parameters);
-      const atMs = Math.max(0, clock.wallMs() - Number(digits) * UNIT_MS[unit]);
+      const agoMs = parseAgoMs(parameters.at ?? '');
+      if (agoMs === undefined) return Promise.resolve(parameters);
+      const atMs = Math.max(0, clock.wallMs() - agoMs);
       return Promise.resolve({ ...parameters, at: new Date(atMs).toISOString() });
     },
     async run(context, task) {

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { afterChange, type Indexes, type IndexInfo } from '@holdfast/client';
-import { formatField } from '@holdfast/io';
+import { formatField, formatCount } from '@holdfast/io';
 import { type Command, InvalidArgumentError } from 'commander';
 import { ClusterError, EXIT } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
@@ -104,7 +104,7 @@ export function addIndexCommands(program: Command, output: Output): void {
         const { rows, entries, missing, foreign } = found;
         if (missing.length + foreign.length > 0) process.exitCode = EXIT.refused;
         if (options.json === true) return output.json(found);
-        output.line(`${rows} rows and ${entries} entries compared`);
+        output.line(`${formatCount(rows, 'row')} and ${entries} entries compared`);
         for (const key of missing) output.line(`missing\t${formatField(key)}`);
         for (const key of foreign) output.line(`foreign\t${formatField(key)}`);
       }),

@@ -1,5 +1,6 @@
 import { HoldfastError, type MigrationEvent, type MigrationState } from '@holdfast/client';
 import { listMigrations, migrate, readMigrationFiles, resolveMigrations } from '@holdfast/migrate/node';
+import { formatCount } from '@holdfast/io';
 import type { Command } from 'commander';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, openClient } from '../connection.ts';
@@ -127,7 +128,7 @@ function printStates(states: readonly MigrationState[], json: boolean, output: O
 function describeState({ state, changed, restored = [], onRequest, todo, progress }: MigrationState): string {
   return [
     state === 'in_doubt' ? `in doubt (${restored.join(', ')})` : state,
-    progress !== undefined && `${changed} rows changed`,
+    progress !== undefined && `${formatCount(changed ?? 0, 'row')} changed`,
     onRequest === true && state !== 'applied' && 'on request',
     todo === true && 'has a gap',
   ]

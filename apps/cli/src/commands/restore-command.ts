@@ -11,6 +11,7 @@ import type { Command } from 'commander';
 import { type AdminOptions, adminOptions } from '../admin-connection.ts';
 import { columns } from '../columns.ts';
 import { confirmName } from '../confirm.ts';
+import { describeDryRun, describeRestoredCounts, describeRestoredState } from '../describe-restore.ts';
 import { formatAttention } from '../format-advice.ts';
 import { type Moment, moment } from '../moment.ts';
 import type { Output } from '../output.ts';
@@ -23,7 +24,7 @@ interface RestoreFlags extends TaskFlags, AdminOptions {
   readonly backup?: string;
   readonly fromCluster?: string;
   readonly at?: Moment;
-  readonly before?: string;
+  readonly before?: number;
   readonly keyspace?: string;
   readonly prefix?: string;
   readonly to?: string;
@@ -57,7 +58,11 @@ export function addRestoreCommands(backups: Command, output: Output): void {
     .option('--backup <id>', 'default: the newest of this cluster')
     .option('--from-cluster <identity>', FROM_CLUSTER)
     .option('--at <time>', 'as it was at this moment, for example 2026-12-24T18:00:00Z or "2m ago"', moment)
-    .option('--before <key>', 'as it was just before the latest change or the deletion of this key')
+    .option(
+      '--before <revision>',
+      'as it was just before this change; `backup history` shows the revisions of a key',
+      wholeNumber(1, Number.MAX_SAFE_INTEGER),
+    )
     .option('--keyspace <name>', 'only this one, into a cluster in use; default: everything, into a new one')
     .option('--prefix <prefix>', 'only keys that begin with this')
     .option('--to <name>', 'keyspace to restore into; made when there is none')
@@ -67,7 +72,7 @@ export function addRestoreCommands(backups: Command, output: Output): void {
       '--api-keys',
       'API keys, DynamoDB credentials and webhooks too; those that were revoked since work again',
     )
-    .option('--dry-run', 'show what would change, and change nothing')
+    .option('--dry-run', 'check the restore and count the rows that would change')
     .option('--yes', 'in a terminal, do not ask before rows are replaced or removed')
     .description('write a backup, or a part of it, into a cluster')
     .action((place: string | undefined, flags: RestoreFlags) => restore(place, flags, output));
@@ -86,35 +91,45 @@ export function addRestoreCommands(backups: Command, output: Output): void {
           : await withBackups(place, flags, (world) =>
               listKeyVersions(world, { ...wanted, onWarning: warnings(output) }),
             );
-      const rows = versions.map(({ time, change, excerpt = '' }) => [time, change, excerpt]);
+      const rows = versions.map(({ revision, time, change, excerpt = '' }) => [
+        String(revision),
+        time,
+        change,
+        excerpt,
+      ]);
       if (flags.json === true) output.json(versions);
-      else output.line(columns(['time', 'change', 'value'], rows));
+      else output.line(columns(['revision', 'time', 'change', 'value'], rows));
     });
 }
 
 async function restore(place: string | undefined, flags: RestoreFlags, output: Output): Promise<void> {
-  const { keyspace, to = keyspace, prefix, before, apiKeys, dryRun, resume, json } = flags;
-  if (keyspace === undefined && (prefix ?? to ?? before) !== undefined)
-    throw new UsageError('--prefix, --to and --before need --keyspace');
+  const { keyspace, to = keyspace, prefix, apiKeys, dryRun, resume, json } = flags;
+  if (keyspace === undefined && (prefix ?? to) !== undefined)
+    throw new UsageError('--prefix and --to need --keyspace');
   if (keyspace !== undefined && apiKeys === true)
     throw new UsageError('--api-keys is for a restore of everything, without --keyspace');
   checkDirectFlags(place, flags);
   const run = (how: Run): Promise<RestoredBackup> =>
     place === undefined ? restoreAsJob(flags, how, output) : restoreDirectly(place, flags, how, output);
-  let chosen: Run = {};
-  if (dryRun === true || (to !== undefined && resume !== true)) {
+  if (dryRun === true) {
     const preview = await run({ dryRun: true });
-    const text = describePreview(preview, to);
-    if (dryRun === true) return json === true ? output.json(preview) : output.line(text);
+    return json === true ? output.json(preview) : output.line(describeDryRun(preview, flags));
+  }
+  // A preview reads the backup once more, which is worth it only if somebody can still say no.
+  const canAsk = flags.yes !== true && resume !== true && output.interactive && process.stdin.isTTY;
+  let chosen: Run | undefined;
+  if (canAsk && to !== undefined && (flags.overwrite ?? flags.rollback) === true) {
+    const preview = await run({ dryRun: true });
+    const text = describeDryRun(preview, flags);
     const { replaced = 1, removed = 0 } = preview.changes ?? {};
-    const asks = replaced + removed > 0 && flags.yes !== true && output.interactive && process.stdin.isTTY;
-    if (asks) await confirmName(output, text, to ?? '');
+    if (replaced + removed > 0) await confirmName(output, text, to);
     else output.note(text);
     chosen = { backup: preview.backup.id, revision: preview.asOf };
   }
-  const restored = await run(chosen);
+  const restored = await run(chosen ?? {});
+  if (chosen === undefined) output.note(describeRestoredState(restored, flags));
   if (json === true) output.json(restored);
-  else output.line(`${restored.rows} rows restored${formatAttention(restored)}`);
+  else output.line(describeRestoredCounts(restored) + formatAttention(restored));
 }
 
 function checkDirectFlags(place: string | undefined, { resume, keyFile }: TaskFlags): void {
@@ -122,14 +137,6 @@ function checkDirectFlags(place: string | undefined, { resume, keyFile }: TaskFl
     throw new UsageError(
       '--resume and --key-file need a place. The admin app has its own keys, and `holdfast job retry` continues its restore',
     );
-}
-
-function describePreview({ backup, asOf, changes }: RestoredBackup, keyspace: string | undefined): string {
-  const effect =
-    changes === undefined
-      ? `gets the rows of the backup`
-      : `gets ${changes.added} rows back, has ${changes.replaced} replaced, and loses ${changes.removed}`;
-  return `As of ${formatMoment(asOf)}, from backup ${backup.id}: ${keyspace === undefined ? 'the cluster' : `the keyspace ${keyspace}`} ${effect}`;
 }
 
 function restoreAsJob(flags: RestoreFlags, how: Run, output: Output): Promise<RestoredBackup> {

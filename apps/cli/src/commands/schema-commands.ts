@@ -8,7 +8,7 @@ import {
   type SchemaInfo,
   type Schemas,
 } from '@holdfast/client';
-import { decodeFile } from '@holdfast/io';
+import { decodeFile, formatCount } from '@holdfast/io';
 import { parseVerbatimJson } from '@holdfast/json';
 import { type Command, Option } from 'commander';
 import { ClusterError, EXIT } from '../cluster-error.ts';
@@ -138,7 +138,7 @@ async function follow(
   if (json === true) return output.json(toJson(info));
   for (const violation of info.violations) output.line(formatViolation(violation));
   output.line(
-    `the schema is enforced and ${info.state}: ${info.rows} rows checked, ${info.invalidRows} invalid`,
+    `the schema is enforced and ${info.state}: ${formatCount(info.rows, 'row')} checked, ${info.invalidRows} invalid`,
   );
 }
 
@@ -158,7 +158,7 @@ async function listViolations(
       output.line(json === true ? JSON.stringify(violation) : formatViolation(violation));
   } while (after !== undefined);
   if (invalid > 0) process.exitCode = EXIT.refused;
-  if (json !== true) output.line(`${rows} rows checked, ${invalid} invalid`);
+  if (json !== true) output.line(`${formatCount(rows, 'row')} checked, ${invalid} invalid`);
 }
 
 function formatViolation({ key, pointer, rule, message }: RowViolation): string {

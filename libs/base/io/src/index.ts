@@ -60,6 +60,7 @@ export { hasPrefixAmong, intersection, isWithin, overlaps, type KeyInterval } fr
 export { compareToBound, KEYSPACE_ID_BYTES } from './key-order.ts';
 export { KeyedMutex } from './keyed-mutex.ts';
 export { Latencies, type LatencyBucket } from './latencies.ts';
+export { formatCount, parseAgoMs, parseDurationMs } from './quantities.ts';
 export { LruMap } from './lru-map.ts';
 export type { LoadSource, MachineLoad } from './machine-load.ts';
 export {

@@ -118,7 +118,7 @@ async function search(
 }
 
 /** The versions of a key up to the revision of a backup, the latest first. A value is valid until the next one. */
-export async function* readVersions(
+async function* readVersions(
   world: BackupWorld,
   { chain, revision }: OpenBackup,
   keyspace: number,

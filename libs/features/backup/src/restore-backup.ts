@@ -32,9 +32,9 @@ import {
   selectedBlocks,
   selectedRows,
 } from './restore/backed-up-rows.ts';
-import { checkBeforeChange } from './restore/before-change.ts';
+import { countEarlierChanges, type EarlierChanges } from './restore/earlier-changes.ts';
 import { findMoment } from './restore/find-moment.ts';
-import { countChanges, type RestoreChanges } from './restore/count-changes.ts';
+import { previewChanges, type RestoreChanges } from './restore/preview-changes.ts';
 import { InheritedRecords } from './restore/inherited-records.ts';
 import { KeyspaceReplacement } from './restore/keyspace-replacement.ts';
 import { PrefixRestore } from './restore/prefix-restore.ts';
@@ -73,6 +73,10 @@ export interface RestoredBackup {
   readonly asOf: number;
   /** Only of the dry run of a part. */
   readonly changes?: RestoreChanges | undefined;
+  /** Only of a part before a change. */
+  readonly earlier?: EarlierChanges | undefined;
+  /** Only of a keyspace that has got its queues back: the messages that were added. */
+  readonly messages?: number | undefined;
   readonly ms: number;
   /** What does not work until an operator acts, in the order in which the commands are to be run. */
   readonly attention: readonly Attention[];
@@ -105,12 +109,10 @@ export async function restoreBackup(
       `Moments are those of the cluster, whose clock differs from that of this machine: it shows ${now}.`,
     );
   }
-  const known = checkpoint?.revision ?? options.revision;
-  const { revision: found, change } = known === undefined ? await findMoment(world, options) : {};
   const wanted = {
     ...options,
     backup: checkpoint?.backup ?? options.backup,
-    revision: known ?? found,
+    revision: checkpoint?.revision ?? options.revision ?? (await findMoment(world, options)),
     includesEarlier: options.part !== undefined,
     isNew: options.part === undefined,
     // A part is restored to undo something, and the end of the log has that too.
@@ -118,11 +120,9 @@ export async function restoreBackup(
   };
   return useBackup(world, wanted, async (open) => {
     const { backup, chain, revision } = open;
-    if (change !== undefined && options.part !== undefined)
-      await checkBeforeChange(world, open, options.part, change, options.signal);
     const run = new RestoreRun(world, options, chain, revision, checkpoint);
     const readableAt = options.part === undefined ? await run.everything() : await run.part(options.part);
-    const { rows, bytes, attention, changes } = run;
+    const { rows, bytes, attention, changes, earlier, messages } = run;
     const ms = world.clock.monotonicMs() - sinceMs;
     return {
       backup,
@@ -133,6 +133,8 @@ export async function restoreBackup(
       ms,
       attention,
       ...(changes && { changes }),
+      ...(earlier && { earlier }),
+      ...(messages !== undefined && { messages }),
     };
   });
 }
@@ -150,6 +152,8 @@ class RestoreRun {
   #isResumable: boolean;
   attention: readonly Attention[] = [];
   changes: RestoreChanges | undefined;
+  earlier: EarlierChanges | undefined;
+  messages: number | undefined;
   /** Including the rows that an interrupted attempt has written, if they are kept. */
   rows: number;
   bytes: number;
@@ -180,7 +184,10 @@ class RestoreRun {
       signal,
     );
     const system = await this.#system();
-    if (this.#options.dryRun === true) return 0;
+    if (this.#options.dryRun === true) {
+      await cluster.check(system);
+      return 0;
+    }
     const isWritten = (await cluster.resumeOpening()) || this.#from?.isWritten === true;
     if (isWritten && this.#from === undefined)
       onWarning?.('An interrupted restore has written all rows already. It is completed.');
@@ -252,15 +259,17 @@ class RestoreRun {
       throw new HoldfastError('HF_CONFLICT', { detail, outcome: 'unknown', retryable: false });
     }
     await this.#checkRows(selection, target, mode);
-    if (this.#options.dryRun === true) {
-      this.changes = await countChanges(world, selection, target, mode, signal);
-      return 0;
-    }
+    if (this.#options.before !== undefined && source.replication === 'raft')
+      this.earlier = await countEarlierChanges(world, selection, signal);
     // A copy must not repeat the work of the original.
     const returns = to === keyspace && (target?.replication ?? 'raft') === 'raft';
     const found = returns ? await RestoredCompanion.find(world, selection, system, signal) : undefined;
     const companion = target === undefined || (await found?.isMissingIn(target)) ? found : undefined;
     await companion?.checkFormat();
+    if (this.#options.dryRun === true) {
+      this.changes = await previewChanges(world, selection, target, mode, signal);
+      return 0;
+    }
     const revision =
       target === undefined
         ? await this.#staged(selection, to, undefined, mode, system, companion)
@@ -306,7 +315,7 @@ class RestoreRun {
     try {
       const target = await this.#world.client.keyspaces.describe(name, { signal: this.#options.signal });
       if (target === undefined) throw keyspaceNotFound(name);
-      await companion.restoreInto(target);
+      this.messages = await companion.restoreInto(target);
     } catch (cause) {
       if (!(cause instanceof HoldfastError)) throw cause;
       const detail = `${name} has the rows, but not all its messages, schedules and feeds (${cause.detail ?? cause.info.title}): resume the restore`;
@@ -586,7 +595,8 @@ class RestoreRun {
       const keepsState = target !== undefined && (await this.#keepsMigratedState(target));
       const restoredAt = keepsState ? target.restoredAt : Math.max(staging.revision, written);
       if (restoredAt !== undefined) await keyspaces.recordRestore(staging, restoredAt, { signal });
-      await this.#inheritRecords(selection, name, staging);
+      // A companion copies these in one pass with its own.
+      if (companion === undefined) await this.#inheritRecords(selection, name, staging);
       const replacement =
         target?.replication === 'raft' && staging.replication === 'raft'
           ? new KeyspaceReplacement(world, selection, mode, { target, staging }, this.#options)
@@ -605,7 +615,7 @@ class RestoreRun {
         // Otherwise a read from one replica could miss a row after the switch.
         else await mergeReplicas(world, into as KeyspaceId, signal);
         await restoreSchema(world, into, schema, signal);
-        await companion?.restoreInto(staging);
+        this.messages = await companion?.restoreInto(staging);
         await (replacement?.switch() ?? keyspaces.publish(staging, name, target?.id));
       }
       await this.#awaitName(name, into);
@@ -633,7 +643,8 @@ class RestoreRun {
     const source = selection.keyspace;
     if (name !== source.name || heir.replication !== 'raft') return;
     const isSame = heir.id === source.id && (await this.#isOwnBackup());
-    if (!isSame) await new InheritedRecords(this.#world, heir.id, signal).copyFromBackup(selection);
+    if (!isSame)
+      await InheritedRecords.copyFromBackup(this.#world, selection, new Map([[source.id, heir.id]]), signal);
   }
 
   /** Makes the client learn the new id of the name, so that its next operation does not go to the replaced keyspace. */

@@ -51,6 +51,8 @@ interface Progress {
   readonly stage: number;
   /** The number of rows of that stage that are done, without those that expire. */
   readonly rows: number;
+  /** The number of messages that have been added. */
+  readonly messages: number;
 }
 
 /** What restores of one keyspace do with its companion. It checks no rights, and its deadline applies to each transaction. */
@@ -107,10 +109,11 @@ export class CompanionRestore {
    * Adds the messages to the queues, and the producers whose names are free. Those of an owner without its former rights are
    * stopped. It continues an interrupted call.
    *
+   * @returns the number of added messages, including those of an interrupted call
    * @throws HoldfastError `HF_QUOTA_EXCEEDED` for too many producers; `HF_CONFLICT` or `HF_FORBIDDEN` if a queue belongs to a feed only
    * in the backup or only in the target
    */
-  async restore(backup: BackedUpCompanion, options: RequestOptions): Promise<void> {
+  async restore(backup: BackedUpCompanion, options: RequestOptions): Promise<number> {
     const call = (): Call => new Call(this.#transport, options);
     const place = toProgress(backup);
     const stored = await call().read<Progress>(place);
@@ -121,8 +124,9 @@ export class CompanionRestore {
       stage: first,
       rows: done,
     } = resumed ?? { after: stored?.value.revision ?? 0, stage: 0, rows: 0 };
+    let messages = resumed?.messages ?? 0;
     const advance = async (draft: Draft, stage: number, rows: number): Promise<void> => {
-      const progress: Progress = { revision: backup.revision, after, stage, rows };
+      const progress: Progress = { revision: backup.revision, after, stage, rows, messages };
       const commit = await call().commit(draft.check(place, revision ?? false).put(place, progress));
       if (!commit.succeeded)
         throw new HoldfastError('HF_CONFLICT', { detail: 'another restore adds the same messages' });
@@ -132,7 +136,13 @@ export class CompanionRestore {
     // A feed can claim only a queue without messages, and a schedule looks for its last one.
     await this.#producers(backup, FEED_KIND, call);
     for (let stage = first; stage < QUEUE_STAGES; stage++) {
-      for await (const { keys, writer, rows } of batches(backup, after, stage, stage === first ? done : 0)) {
+      for await (const { keys, writer, rows, added } of batches(
+        backup,
+        after,
+        stage,
+        stage === first ? done : 0,
+      )) {
+        messages += added;
         await advance(writer.finish(), stage, rows);
         for (let left = writer.usesInbox ? DRAINS_MAX : 0; left > 0; left--)
           if (await drainInbox(keys, call())) break;
@@ -144,6 +154,7 @@ export class CompanionRestore {
     for await (const { key, value } of backup.rows('R'))
       if (key !== place.key) draft.put({ ...place, key }, parseValue<Progress>(value));
     await advance(draft, QUEUE_STAGES, 0);
+    return messages;
   }
 
   async #producers(backup: BackedUpCompanion, kind: ProducerKind, call: () => Call): Promise<void> {
@@ -213,6 +224,8 @@ interface Batch {
   /** See {@link Progress.rows}. */
   rows: number;
   bytes: number;
+  /** Messages. */
+  added: number;
 }
 
 /** The transactions of one stage, each for one queue. @param done see {@link Progress.rows} */
@@ -235,8 +248,8 @@ async function* batches(
         batch = undefined;
       }
     }
-    batch ??= { keys, writer: new QueueWriter(new Draft(), keys), rows: 0, bytes: 0 };
-    restoreQueueRow(batch.writer, keys, row, after);
+    batch ??= { keys, writer: new QueueWriter(new Draft(), keys), rows: 0, bytes: 0, added: 0 };
+    batch.added += restoreQueueRow(batch.writer, keys, row, after);
     batch.rows = Math.max(rows, done);
     batch.bytes += row.value.length;
   }

@@ -52,6 +52,8 @@ export interface JobKind<P = unknown> {
   permit(caller: Caller, parameters: P): void;
   /** @throws HoldfastError `HF_UNSUPPORTED` when the settings of this process cannot run such jobs */
   checkConfigured?(): void;
+  /** Whether an error of {@link run} with the outcome `not_applied` means that the whole run has changed nothing, and not only its last call. */
+  reportsOutcome?(parameters: P): boolean;
   /**
    * Runs the job to its end. It must be idempotent: it can run twice, and another process can still be finishing the
    * same work.

@@ -68,6 +68,18 @@ describe('a job', () => {
     expect(failed(job, new HoldfastError('HF_INTERNAL'), 0, random).state).toBe('waiting');
   });
 
+  it('counts as not applied only if its first run was refused, and its kind can tell', () => {
+    const first = claimed(waiting, 'a', 0);
+    const second = claimed(givenBack(first, 0), 'b', 0);
+    const isUntouched = (job, outcome, reportsOutcome) =>
+      failed(job, new HoldfastError('HF_CONFLICT', { outcome }), 0, random, reportsOutcome).error
+        ?.isUntouched;
+    expect(isUntouched(first, 'not_applied', true)).toBe(true);
+    expect(isUntouched(first, 'not_applied', false)).toBeUndefined();
+    expect(isUntouched(first, 'unknown', true)).toBeUndefined();
+    expect(isUntouched(second, 'not_applied', true)).toBeUndefined();
+  });
+
   it('is cancelled at once while it waits, and by its process while it runs', () => {
     expect(cancelRequested(waiting, 5)).toMatchObject({ state: 'cancelled', endedAtMs: 5 });
     const running = claimed(waiting, 'a', 0);

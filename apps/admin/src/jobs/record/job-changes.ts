@@ -37,11 +37,21 @@ export function finished(job: JobRecord, result: unknown, nowMs: number): JobRec
   return { ...rest, ...(progress && { progress }), state: 'done', result, endedAtMs: nowMs };
 }
 
-/** Schedules another attempt with an increasing delay, unless there were too many or the error is permanent. */
-export function failed(job: JobRecord, thrown: unknown, nowMs: number, random: Random): JobRecord {
+/**
+ * Schedules another attempt with an increasing delay, unless there were too many or the error is permanent.
+ *
+ * @param reportsOutcome whether the outcome of the error is that of the whole run
+ */
+export function failed(
+  job: JobRecord,
+  thrown: unknown,
+  nowMs: number,
+  random: Random,
+  reportsOutcome = false,
+): JobRecord {
   // The error says nothing about what an earlier run has done.
   const isRefused = job.fence === 1 && thrown instanceof HoldfastError && thrown.outcome === 'not_applied';
-  const isUntouched = isRefused && job.kind === 'restore' && job.parameters['keyspace'] !== undefined;
+  const isUntouched = isRefused && reportsOutcome;
   const error = { ...describeReason(thrown), atMs: nowMs, ...(isUntouched && { isUntouched }) };
   if (isFinal(thrown) || job.attempts >= ATTEMPTS_MAX) {
     return { ...job, state: 'failed', error, endedAtMs: nowMs };

@@ -148,7 +148,12 @@ export class JobRunner {
       );
       ended = (job) => finished(job, result, clock.wallMs());
     } catch (error) {
-      ended = this.#ruleFor(running, error);
+      const parameters = kind.parameters.safeParse(claim.job.parameters);
+      ended = this.#ruleFor(
+        running,
+        error,
+        parameters.success && kind.reportsOutcome?.(parameters.data) === true,
+      );
     } finally {
       running.close();
       this.#running.delete(id);
@@ -204,7 +209,11 @@ export class JobRunner {
     }
   }
 
-  #ruleFor({ stopped, signal }: RunningJob, error: unknown): (job: JobRecord) => JobRecord {
+  #ruleFor(
+    { stopped, signal }: RunningJob,
+    error: unknown,
+    reportsOutcome: boolean,
+  ): (job: JobRecord) => JobRecord {
     const { clock, random } = this.#parts;
     switch (stopped) {
       case 'cancelled':
@@ -219,7 +228,7 @@ export class JobRunner {
       case undefined:
         if (error instanceof Pause)
           return (job) => paused(job, clock.wallMs() + error.delayMs, clock.wallMs());
-        return (job) => failed(job, error, clock.wallMs(), random);
+        return (job) => failed(job, error, clock.wallMs(), random, reportsOutcome);
     }
   }
 

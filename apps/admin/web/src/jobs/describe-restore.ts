@@ -26,7 +26,7 @@ export function describeRestore({ parameters, result }: Job): string {
     prefix && `keys that begin with “${prefix}”`,
     backup && `from the backup ${backup}`,
     at && `as of ${Number.isNaN(Date.parse(at)) ? at : dateTime(at)}`,
-    before && `before the latest change of ${before}`,
+    before && `before the change with revision ${before}`,
     revision && `at revision ${revision}`,
     keyspace && mode,
   ]

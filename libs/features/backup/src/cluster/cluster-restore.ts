@@ -113,13 +113,28 @@ export class ClusterRestore {
     return true;
   }
 
+  /** Changes nothing. @throws as {@link resumeOpening} and {@link open} */
+  async check(system: SystemRows): Promise<void> {
+    if (await this.resumeOpening()) return;
+    const latest = await readRestoreRecord(this.#cluster, this.#signal);
+    const earlier = latest?.state === 'writing' ? latest : undefined;
+    await this.#checkFits(system, earlier, earlier !== undefined);
+  }
+
+  /** @param isOurs all rows are those of the interrupted restore `earlier` */
+  async #checkFits(system: SystemRows, earlier: RestoreRecord | undefined, isOurs: boolean): Promise<void> {
+    for (const keyspace of system.keyspaces) await checkReplicas(this.#cluster, keyspace);
+    if (!isOurs) await this.#checkEmpty();
+    // Rows from an interrupted restore of the same backup are simply written again.
+    if (earlier?.backup !== this.#restore.backup) await this.#checkUnusedIds(system.keyspaces);
+    await this.#checkKnownIds(system);
+  }
+
   /**
    * @param revision the highest one of the backup
    * @throws HoldfastError `HF_CONFLICT` when the cluster has data that were not left by an interrupted restore
    */
   async open(revision: number, system: SystemRows): Promise<void> {
-    const { keyspaces } = system;
-    for (const keyspace of keyspaces) await checkReplicas(this.#cluster, keyspace);
     const latest = await readRestoreRecord(this.#cluster, this.#signal);
     if (latest?.state === 'opening') throw superseded();
     const earlier = latest?.state === 'writing' ? latest : undefined;
@@ -128,10 +143,7 @@ export class ClusterRestore {
     const states = await this.#step({ step: 'abandon', revision: 0 });
     // `cleared`: the cluster was empty when that restore began, and has accepted no other writes since.
     const isOurs = states.includes('cleared');
-    if (!isOurs) await this.#checkEmpty();
-    // Rows from an interrupted restore of the same backup are simply written again.
-    if (earlier?.backup !== this.#restore.backup) await this.#checkUnusedIds(keyspaces);
-    await this.#checkKnownIds(system);
+    await this.#checkFits(system, earlier, isOurs);
     const epoch = (latest?.epoch ?? 0) + 1;
     const { client } = this.#cluster;
     if (!isOurs) await this.#purgeDeleted();

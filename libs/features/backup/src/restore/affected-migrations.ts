@@ -11,10 +11,12 @@ const KEYSPACES_AT_ONCE = 32;
 /**
  * The migrations that are in doubt, and those that a restored cluster has yet to complete. Any strong keyspace can have records of
  * migrations, so this costs one short scan of each.
+ *
+ * @param restored the name of the restored keyspace; undefined for the whole cluster
  */
 export async function listAffectedMigrations(
   world: BackupWorld,
-  restored: 'cluster' | 'keyspace',
+  restored: string | undefined,
   signal: AbortSignalLike | undefined,
 ): Promise<readonly Attention[]> {
   const all = await retrying(world, signal, (options) => world.client.keyspaces.list(options));
@@ -42,10 +44,8 @@ async function inspect({ client }: BackupWorld, keyspace: string): Promise<reado
 function toAttention(
   keyspace: string,
   migrations: readonly MigrationState[],
-  restored: 'cluster' | 'keyspace',
+  restored: string | undefined,
 ): readonly Attention[] {
-  const list = (wanted: MigrationState['state']): string =>
-    migrations.flatMap(({ state, file }) => (state === wanted ? JSON.stringify(file) : [])).join(', ');
   const report = (problem: string, command: string): readonly Attention[] => [
     {
       kind: 'migration',
@@ -53,14 +53,19 @@ function toAttention(
       command,
     },
   ];
-  const [inDoubt, partial] = [list('in_doubt'), list('partial')];
-  // Operators run a printed command as it is, so it decides nothing.
-  if (inDoubt !== '')
+  const doubted = new Set(migrations.flatMap((one) => one.restored ?? []));
+  const isAffected =
+    restored === undefined || restored === keyspace ? doubted.size > 0 : doubted.has(restored);
+  // Files that have not run can be in doubt too, so only the command has the list. Operators run it as it is, so it decides nothing.
+  if (isAffected)
     return report(
-      `are in doubt: ${inDoubt}. None runs until you have marked each as applied or pending with "holdfast migrate resolve".`,
+      'are in doubt. The command lists them, and none runs until you have marked each as applied or pending with "holdfast migrate resolve".',
       'holdfast migrate --dry-run',
     );
-  if (partial === '' || restored === 'keyspace') return [];
+  const partial = migrations
+    .flatMap(({ state, file }) => (state === 'partial' ? JSON.stringify(file) : []))
+    .join(', ');
+  if (partial === '' || restored !== undefined) return [];
   return report(
     `were not complete in the backup: ${partial}. The command continues them; add --on-request for a file that needs it.`,
     'holdfast migrate',

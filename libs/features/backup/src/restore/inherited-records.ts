@@ -59,12 +59,26 @@ export class InheritedRecords {
     this.#signal = signal;
   }
 
-  /** @throws HoldfastError `HF_UNSUPPORTED` if there are any, and the upgrade to format 7 is not finalized */
-  async copyFromBackup({ chain, revision, keyspace, nowMs }: BackedUpRows): Promise<void> {
-    const use = (row: StreamedRow): Promise<void> | undefined =>
-      hasExpired(row.value, nowMs) ? undefined : this.#add(row, keyspace.id);
-    await rowsAt(this.#world, chain, undefined, revision, use, this.#signal);
-    await this.#flush();
+  /**
+   * A backup has the records of all keyspaces together, so one pass serves all heirs.
+   *
+   * @param heirs by the ids of the keyspaces in the backup
+   * @throws HoldfastError `HF_UNSUPPORTED` if there are any, and the upgrade to format 7 is not finalized
+   */
+  static async copyFromBackup(
+    world: BackupWorld,
+    { chain, revision, nowMs }: BackedUpRows,
+    heirs: ReadonlyMap<number, number>,
+    signal: AbortSignalLike | undefined,
+  ): Promise<void> {
+    const copies = [...heirs].map(
+      ([from, heir]) => [from, new InheritedRecords(world, heir, signal)] as const,
+    );
+    const use = async (row: StreamedRow): Promise<void> => {
+      if (!hasExpired(row.value, nowMs)) for (const [from, copy] of copies) await copy.#add(row, from);
+    };
+    await rowsAt(world, chain, undefined, revision, use, signal);
+    for (const [, copy] of copies) await copy.#flush();
   }
 
   /**

@@ -36,7 +36,7 @@ export async function finishCluster(
     ...(await listLostSecrets(world, system, options).catch(unchecked('Secrets', 'holdfast secret rewrap'))),
     ...ofSchedules,
     ...listUnfinishedJobs(system, world.clock.wallMs()).map(({ attention }) => attention),
-    ...(await listAffectedMigrations(world, 'cluster', signal).catch(
+    ...(await listAffectedMigrations(world, undefined, signal).catch(
       unchecked('Migrations', 'holdfast migrate --dry-run'),
     )),
     ...(await checkFeeds().catch(unchecked('Feeds and streams', 'holdfast feed list'))),
@@ -66,7 +66,7 @@ export async function finishKeyspace(
   const ofFeeds = await checkFeeds().catch(
     unchecked('Feeds and streams', `holdfast feed list --keyspace ${name}`),
   );
-  const ofMigrations = await listAffectedMigrations(world, 'keyspace', signal).catch(
+  const ofMigrations = await listAffectedMigrations(world, name, signal).catch(
     unchecked('Migrations', 'holdfast migrate --dry-run'),
   );
   // Migrations come first, so that a restarted feed sends rows in the format that its consumers expect.

@@ -1,5 +1,5 @@
 import type { KeyspaceInfo } from '@holdfast/client';
-import { keyText, type KeyspaceId } from '@holdfast/io';
+import { formatCount, keyText, type KeyspaceId } from '@holdfast/io';
 import { HoldfastError, RESTORED_STEP_VERSION } from '@holdfast/wire';
 import { retrying } from '../cluster/retry.ts';
 import type { BackupWorld, TaskOptions } from '../task.ts';
@@ -116,7 +116,9 @@ export class PrefixRestore {
       throw new HoldfastError(cause.code, { detail, outcome: 'unknown', retryable: cause.retryable, cause });
     }
     if (this.#keptRows > 0)
-      onWarning?.(`${this.#keptRows} rows stay as clients have left them since the restore began.`);
+      onWarning?.(
+        `Not restored: ${formatCount(this.#keptRows, 'row')} that clients have changed since the restore began.`,
+      );
     return writer.revision;
   }
 

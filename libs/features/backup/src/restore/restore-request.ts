@@ -14,11 +14,11 @@ export interface RestoreBackupOptions extends BackupChoice {
   readonly atMs?: number | undefined;
   /** Instead of `atMs`: so many milliseconds before the present time of the cluster. */
   readonly agoMs?: number | undefined;
-  /** Instead of `atMs`, for a part: just before the latest change of this key. */
-  readonly before?: string | undefined;
+  /** Instead of `atMs`, the state just before the change with this revision, which a version of any key that it has changed shows. */
+  readonly before?: number | undefined;
   /** The `asOf` of a dry run. It takes precedence over the three options above. */
   readonly revision?: number | undefined;
-  /** Change nothing, and return the `changes` of a part. */
+  /** Make the checks that need no write, change nothing, and return the `changes` of a part. */
   readonly dryRun?: boolean | undefined;
   /** Restore a part into a cluster in use. Default: everything, into a new cluster. */
   readonly part?: RestoredPart | undefined;
@@ -54,7 +54,7 @@ const WHEN = {
   fromCluster: 'cluster',
   atMs: 'time',
   agoMs: 'time ago',
-  before: 'key',
+  before: 'before',
 } as const;
 
 /** The progress of a restore: all keyspaces with smaller ids, and all rows up to a key. */
@@ -82,17 +82,9 @@ export interface RestoreCheckpoint {
   readonly asked: Pick<RestoreBackupOptions, keyof typeof WHAT | keyof typeof WHEN>;
 }
 
-export function checkMode({
-  part,
-  overwrite,
-  rollback,
-  before,
-  atMs,
-  agoMs,
-  fromCluster,
-}: RestoreBackupOptions): void {
-  if (before !== undefined && (part === undefined || (atMs ?? agoMs ?? fromCluster) !== undefined)) {
-    const detail = 'the moment before a change needs a keyspace, and excludes a time and another cluster';
+export function checkMode({ part, overwrite, rollback, before, atMs, agoMs }: RestoreBackupOptions): void {
+  if (before !== undefined && (atMs ?? agoMs) !== undefined) {
+    const detail = 'a time and the revision of a change both name the moment: choose one';
     throw new HoldfastError('HF_BAD_REQUEST', { detail });
   }
   if (overwrite === true && rollback === true) {

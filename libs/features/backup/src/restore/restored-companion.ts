@@ -21,8 +21,8 @@ import { InheritedRecords } from './inherited-records.ts';
 export class RestoredCompanion {
   readonly #world: BackupWorld;
   readonly #selection: BackedUpRows;
-  /** Of the rows of the keyspace that are restored. */
-  readonly #prefix: Uint8Array;
+  /** The rows of the keyspace that are restored. */
+  readonly #owner: BackedUpRows;
   readonly #keyspaces: readonly KeyspaceRecord[];
   readonly #signal: TaskOptions['signal'];
 
@@ -35,7 +35,7 @@ export class RestoredCompanion {
   ) {
     this.#world = world;
     this.#selection = { ...owner, keyspace: companion };
-    this.#prefix = owner.prefix;
+    this.#owner = owner;
     this.#keyspaces = keyspaces;
     this.#signal = signal;
   }
@@ -78,15 +78,23 @@ export class RestoredCompanion {
     }
   }
 
-  /** Adds them to a keyspace that has the restored rows. It can be repeated. A feed continues only in a staging keyspace with all its rows. */
-  async restoreInto(target: KeyspaceInfo): Promise<void> {
+  /**
+   * Adds them to a keyspace that has the restored rows. It can be repeated. A staging keyspace also gets the idempotency keys of those
+   * rows, and a feed continues only there, with all its rows.
+   *
+   * @returns the number of messages
+   */
+  async restoreInto(target: KeyspaceInfo): Promise<number> {
     const { keyspaceAdmin, companionRestore } = this.#world.client;
     const id = await retrying(this.#world, this.#signal, (options) =>
       keyspaceAdmin.openRestoredCompanion(target, options),
     );
+    const heirs = new Map<number, number>([[this.#selection.keyspace.id, id]]);
+    if (target.staging !== undefined && target.replication === 'raft')
+      heirs.set(this.#owner.keyspace.id, target.id);
     // These come first, so that no enqueue is applied again once its message is back.
-    await new InheritedRecords(this.#world, id, this.#signal).copyFromBackup(this.#selection);
-    await retrying(this.#world, this.#signal, (options) =>
+    await InheritedRecords.copyFromBackup(this.#world, this.#selection, heirs, this.#signal);
+    return retrying(this.#world, this.#signal, (options) =>
       companionRestore.restore(this.#describe(target), options),
     );
   }
@@ -100,7 +108,7 @@ export class RestoredCompanion {
       revision,
       rows: (prefix) => this.#rows(prefix),
       continueFeed: async (feed) =>
-        target.staging === undefined || !startsWith(utf8(feed.definition.prefix), this.#prefix)
+        target.staging === undefined || !startsWith(utf8(feed.definition.prefix), this.#owner.prefix)
           ? undefined
           : continueInCopy(this.#world, feed, state, target, this.#signal),
     };

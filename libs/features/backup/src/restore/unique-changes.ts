@@ -38,11 +38,15 @@ export class UniqueChanges {
   readonly #values: UniqueValues;
   readonly #signal: AbortSignalLike | undefined;
 
-  /** @throws HoldfastError `HF_CONFLICT` while one is being built, because it does not know all values yet */
+  /**
+   * @param building what to do with an index that is being built, and so does not know all values yet
+   * @throws HoldfastError `HF_CONFLICT` to refuse it
+   */
   static async list(
     world: BackupWorld,
     keyspace: KeyspaceId,
     signal: AbortSignalLike | undefined,
+    building: 'refuse' | 'skip' = 'refuse',
   ): Promise<readonly UniqueChanges[]> {
     const all: UniqueChanges[] = [];
     for (const { name, unique, state } of await world.client.indexes.list(keyspace, { signal })) {
@@ -51,6 +55,7 @@ export class UniqueChanges {
       const get = { kind: OpKind.get, keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key };
       const record = decodeIndexRecord((await execute(world, get, signal)).value);
       if (state !== 'ready' || record?.claims === undefined) {
+        if (building === 'skip') continue;
         const detail = `the unique index ${name} is being built: try again when it is ready`;
         throw new HoldfastError('HF_CONFLICT', { detail });
       }

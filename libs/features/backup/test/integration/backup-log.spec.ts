@@ -92,7 +92,7 @@ it('writes nothing while the cluster is idle, and still restores these moments',
   await log.stop();
 });
 
-it('finds the moment before the latest change of a key, also behind a later backup, and shows the effect first', async () => {
+it('restores the moment before a version of a key, also behind a later backup, and shows the effect first', async () => {
   const cluster = forgetful();
   const log = startLog(cluster);
   await log.caughtUp();
@@ -115,48 +115,58 @@ it('finds the moment before the latest change of a key, also behind a later back
   await log.caughtUp();
   expect(await list()).toEqual(['delete', '2', '1']);
 
-  const options = { part: { keyspace: 'default' }, before: 'k', rollback: true };
+  const [{ revision: before }] = await cluster.run(listKeyVersions(cluster.world, wanted));
+  const options = { part: { keyspace: 'default' }, before, rollback: true };
   const { changes, asOf } = await cluster.run(restoreBackup(cluster.world, { ...options, dryRun: true }));
   expect(changes).toEqual({ added: 1, replaced: 1, removed: 1 });
   expect(await cluster.run(cluster.client.keyspace('default').get('k'))).toBeUndefined();
-  expect(await cluster.run(cluster.expectRestores({ before: 'k' }))).toMatchObject({ revision: asOf });
+  expect(await cluster.run(cluster.expectRestores({ before }))).toMatchObject({ revision: asOf });
 
   await log.stop();
   await cluster.run(cluster.write('k', 6));
-  await expect(cluster.run(restoreBackup(cluster.world, options))).rejects.toThrow(
-    'do not have the latest change',
-  );
+  await expect(list()).rejects.toThrow('do not have the latest change');
   const mistyped = { part: { keyspace: 'default', prefix: 'x' }, overwrite: true };
   await expect(cluster.run(restoreBackup(cluster.world, mistyped))).rejects.toThrow('had no rows under x');
 });
 
-it('does not guess the beginning of an accident of several batches, nor undo a restore', async () => {
-  const cluster = forgetful();
+it('undoes an accident from the named change on, counts the batches that stay, and can be repeated', async () => {
+  const cluster = new RepositoryCluster(1);
   const log = startLog(cluster);
   await log.caughtUp();
   const db = cluster.client.keyspace('default');
-  const keys = Array.from({ length: 30 }, (_, i) => `o/${i}`);
+  const keys = ['o/1', 'o/2', 'o/3', 'o/4'];
   await cluster.run(db.setMany(keys.map((key) => [key, 'good'])));
-  await cluster.pass(10_000);
-  for (const batch of [keys.slice(0, 14), keys.slice(14, 28), keys.slice(28)]) {
-    await cluster.run(batch.reduce((all, key) => all.delete(key), db.atomic()).commit());
-    await cluster.pass(1000);
+  await cluster.pass(11 * 60_000);
+  const batches = [];
+  for (const [deleted, added] of [
+    ['o/1', 'o/wrong'],
+    ['o/2', 'other'],
+    ['o/3', 'other'],
+  ]) {
+    batches.push((await cluster.run(db.atomic().delete(deleted).set(added, 'bad').commit())).revision);
+    await cluster.pass(20_000);
+    // The first of these is a complete backup, which must not hide a batch. The log overlaps the others.
+    await cluster.run(createBackup(cluster.world, { incremental: true }));
   }
-  const restore = (options) =>
+  const readKeys = () => cluster.run(Array.fromAsync(db.scan({ prefix: 'o/' }), ({ key }) => key));
+  const restore = (before, prefix) =>
     cluster.run(
-      restoreBackup(cluster.world, {
-        part: { keyspace: 'default', prefix: 'o/' },
-        overwrite: true,
-        ...options,
-      }),
+      restoreBackup(cluster.world, { part: { keyspace: 'default', prefix }, rollback: true, before }),
     );
-  const { detail } = await restore({ before: 'o/29' }).catch((error) => error);
-  expect(detail).toContain('28 more rows were deleted');
-  await restore({ atMs: Date.parse(/--at (\S+Z)/.exec(detail)[1]) });
-  expect(await cluster.run(db.count({ prefix: 'o/' }))).toBe(30);
-  await expect(restore({ before: 'o/29' })).rejects.toThrow('as a restore does');
-  await restore({ part: { keyspace: 'default' }, overwrite: false, rollback: true, agoMs: 0 });
-  await expect(restore({ before: 'o/29' })).rejects.toThrow('has replaced the keyspace');
+
+  const { earlier } = await restore(batches[2], 'o/');
+  expect(earlier).toMatchObject({ written: 1, deleted: 2, last: batches[1] });
+  expect(await readKeys()).toEqual(['o/3', 'o/4', 'o/wrong']);
+
+  // The second time in place, and then twice by replacing the keyspace.
+  for (const prefix of ['o/', 'o/', undefined, undefined]) {
+    expect((await restore(batches[0], prefix)).earlier).toMatchObject({ written: 0, deleted: 0, last: 0 });
+    expect(await readKeys()).toEqual(keys);
+    await log.caughtUp();
+  }
+  await expect(cluster.run(restoreBackup(cluster.world, { before: batches[0], agoMs: 1 }))).rejects.toThrow(
+    'choose one',
+  );
   await log.stop();
 });
 

@@ -107,6 +107,22 @@ it.each([
   }),
 );
 
+it.each([
+  [{ rollback: true }, true],
+  [{ overwrite: true }, true],
+  [{ overwrite: true, part: { keyspace: 'shop' } }, true],
+  [{ rollback: true, part: { keyspace: 'shop' } }, false],
+])('a dry run predicts whether a unique index refuses %j', (mode, isRefused) =>
+  withShop(4, async ({ shop, restore }) => {
+    await shop.delete('a/001');
+    await shop.set('b/1', { seat: 1 });
+    const codes = [];
+    for (const dryRun of [true, false])
+      codes.push((await restore({ ...mode, dryRun }).catch((error) => error)).code);
+    expect(codes).toEqual(isRefused ? ['HF_NOT_UNIQUE', 'HF_NOT_UNIQUE'] : [undefined, undefined]);
+  }),
+);
+
 it('changes nothing if the backup violates a later index or schema', () =>
   withShop(0, async ({ client, backups, shop, restore, read }) => {
     await shop.setMany([

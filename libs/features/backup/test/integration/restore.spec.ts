@@ -879,6 +879,23 @@ it(
   },
 );
 
+it('the dry run of a restore of everything refuses a cluster with rows, and leaves an empty one writable', async () => {
+  const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
+  const [source, target] = [1, 2].map((seed) => new BackupCluster(seed, objects));
+  const { id } = await source.settle(
+    source.client.ready().then(() => createBackup(source.backups)),
+    WAIT_MS_MAX,
+  );
+  const dryRun = () => restoreBackup(target.backups, { backup: id, dryRun: true });
+  const run = async () => {
+    await target.client.ready();
+    expect(await dryRun()).toMatchObject({ rows: 0 });
+    await target.client.keyspace('default').set('k', 1);
+    await expect(dryRun()).rejects.toThrow('the cluster is not empty');
+  };
+  await target.settle(run(), WAIT_MS_MAX);
+});
+
 it('a keyspace in use is not purged, as by a gateway that outlives the rebuilding of its cluster', async () => {
   const world = new World();
   await world.run(async () => {

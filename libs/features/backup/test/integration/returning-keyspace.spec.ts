@@ -88,7 +88,9 @@ describe('a deleted keyspace', () => {
     const world = new World();
     await world.run(async () => {
       const filled = await backUpAndDelete(world);
-      expect((await restoreBackup(world.backups, { part })).attention).toEqual([]);
+      // Besides the ready ones: a dead one, a delayed one, an order and two events.
+      const messages = filled.ready.length + 5;
+      expect(await restoreBackup(world.backups, { part })).toMatchObject({ attention: [], messages });
       await expectReturned(world, 'shop', filled);
       await world.client.keyspace('shop').set('orders/2', { cents: 2 });
       expect((await world.drain('shop', 'changes')).map(({ body }) => body.key)).toEqual(['orders/2']);

@@ -52,19 +52,27 @@ export function findQueueStage(keys: QueueKeys, { key }: BackedUpRow): number {
  * A message that was in flight is delivered again, and so is a dead event, for which its group waits.
  *
  * @param after only messages that were enqueued after this revision
+ * @returns the number of messages
  */
-export function restoreQueueRow(writer: QueueWriter, keys: QueueKeys, row: BackedUpRow, after: number): void {
-  const restore = (message: Message, isDead = false): void => {
-    if (message.revision > after) writer.restore(message, isDead);
+export function restoreQueueRow(
+  writer: QueueWriter,
+  keys: QueueKeys,
+  row: BackedUpRow,
+  after: number,
+): number {
+  const restore = (message: Message, isDead = false): number => {
+    if (message.revision <= after) return 0;
+    writer.restore(message, isDead);
+    return 1;
   };
   const place = { keyspace: keys.keyspace, key: row.key };
   switch (row.key[keys.prefix.length]) {
     case Lane.overflow:
       writer.draft.putBytes(place, row.value);
-      return;
+      return 0;
     case Lane.accepted:
       writer.draft.put(place, toAcceptedId({ ...row, value: parseValue<Accepted>(row.value) }), row.ttlMs);
-      return;
+      return 0;
     case Lane.dead: {
       const message = parseValue<Message>(row.value);
       return restore(message, message.source === undefined);
@@ -74,7 +82,9 @@ export function restoreQueueRow(writer: QueueWriter, keys: QueueKeys, row: Backe
     case Lane.groups:
       return restore(parseValue<Message>(row.value));
     default:
-      for (const entry of parseValue<readonly InboxEntry[]>(row.value))
-        if (typeof entry !== 'string') restore(toMessage(entry, row));
+      return parseValue<readonly InboxEntry[]>(row.value).reduce(
+        (sum, entry) => sum + (typeof entry === 'string' ? 0 : restore(toMessage(entry, row))),
+        0,
+      );
   }
 }

@@ -5,7 +5,9 @@ import { uniqueName } from '../cluster/restored-rows.ts';
 import type { BackupWorld } from '../task.ts';
 import { type BackedUpRows, selectedBlocks } from './backed-up-rows.ts';
 import type { RestoreMode } from './restore-request.ts';
-import { listRowChanges } from './row-changes.ts';
+import { listRowChanges, type RowChange } from './row-changes.ts';
+import { checkReplicas } from './staging.ts';
+import { UniqueChanges } from './unique-changes.ts';
 
 /** Numbers of rows. Those that equal the backup count for nothing. */
 export interface RestoreChanges {
@@ -18,8 +20,9 @@ export interface RestoreChanges {
  * What a restore would do to the rows that a keyspace has now. Undefined for a leaderless one, which has no state to compare.
  *
  * @param target undefined if the restore creates it
+ * @throws HoldfastError as {@link UniqueChanges.check} and {@link checkReplicas}
  */
-export async function countChanges(
+export async function previewChanges(
   world: BackupWorld,
   selection: BackedUpRows,
   target: KeyspaceInfo | undefined,
@@ -28,6 +31,7 @@ export async function countChanges(
 ): Promise<RestoreChanges | undefined> {
   const changes = { added: 0, replaced: 0, removed: 0 };
   if (target === undefined) {
+    await checkReplicas(world, selection.keyspace);
     for await (const { count } of selectedBlocks(world, selection, undefined, signal)) changes.added += count;
     return changes;
   }
@@ -35,13 +39,19 @@ export async function countChanges(
   const { hold, now } = await RetentionHold.take(world, uniqueName(world), 0, signal);
   try {
     const present = { keyspace: target.id as KeyspaceId, revision: now };
-    for await (const { before, after } of listRowChanges(
-      world,
-      selection,
-      present,
-      mode === 'rollback',
-      signal,
-    ))
+    const list = (): AsyncIterable<RowChange> =>
+      listRowChanges(world, selection, present, mode === 'rollback', signal);
+    const isWhole = selection.prefix.length === 0;
+    // The rollback of a whole keyspace replaces its indexes too.
+    if (!isWhole || mode !== 'rollback')
+      for (const index of await UniqueChanges.list(
+        world,
+        present.keyspace,
+        signal,
+        isWhole ? 'skip' : 'refuse',
+      ))
+        await index.check(list, true);
+    for await (const { before, after } of list())
       changes[before === undefined ? 'added' : after === undefined ? 'removed' : 'replaced']++;
     return changes;
   } finally {

@@ -1,7 +1,6 @@
 import { decodeUtf8, sleep, utf8 } from '@holdfast/io';
 import { hasCode, HoldfastError, OpKind } from '@holdfast/wire';
 import { execute } from './cluster/retry.ts';
-import type { Manifest } from './format/manifest.ts';
 import { formatMoment } from './format/moment.ts';
 import { iterateBlocks, VersionStream } from './format/row-stream.ts';
 import { readStoredValue } from './format/stored-value.ts';
@@ -10,7 +9,7 @@ import { readIdleTime } from './log/idle-log.ts';
 import { type OpenBackup, useBackup } from './repository/use-backup.ts';
 import type { BackupWorld, TaskOptions } from './task.ts';
 
-/** Most complete backups that one search for the versions of a key reads, each with its log. */
+/** How often one search for the versions of a key reads a complete backup with its log. */
 const BACKUPS_READ_MAX = 8;
 const EXCERPT_CHARS = 100;
 /** The log backup is a few seconds behind the cluster. */
@@ -20,8 +19,11 @@ export interface KeyVersion {
   readonly revision: number;
   /** RFC 3339. */
   readonly time: string;
-  /** An expiry is a deletion too. `lost`: a recovery of the cluster has undone the change before it. */
-  readonly change: 'put' | 'delete' | 'lost';
+  /**
+   * An expiry is a deletion too. `restore`: a restore has replaced the keyspace, with or without the key. `lost`: a recovery of the
+   * cluster has undone the change before it.
+   */
+  readonly change: 'put' | 'delete' | 'restore' | 'lost';
   /** The beginning of the value, if that is text. */
   readonly excerpt?: string | undefined;
 }
@@ -50,11 +52,11 @@ export async function listKeyVersions(
     throw new HoldfastError('HF_NOT_FOUND', { detail, cause });
   });
   for (let waits = 0; ; waits++) {
-    const { versions, hasLog } = await search(world, options);
+    const { versions, hasValue, hasLog } = await search(world, options);
     const latest = versions.at(0);
     const isCurrent = present.found
       ? (latest?.revision ?? 0) >= present.revision
-      : latest !== undefined && latest.change !== 'put';
+      : latest !== undefined && !hasValue;
     if (isCurrent) return versions;
     if (hasLog && waits < LOG_WAITS.count) {
       await sleep(world.clock, LOG_WAITS.ms);
@@ -67,18 +69,30 @@ export async function listKeyVersions(
   }
 }
 
+/** `hasValue` is that of the latest version. */
 async function search(
   world: BackupWorld,
   options: KeyVersionsOptions,
-): Promise<{ readonly versions: readonly KeyVersion[]; readonly hasLog: boolean }> {
+): Promise<{
+  readonly versions: readonly KeyVersion[];
+  readonly hasValue: boolean;
+  readonly hasLog: boolean;
+}> {
   const { keyspace, key, limit, signal, onWarning } = options;
   const found = new Map<number, KeyVersion>();
+  const withValue = new Set<number>();
   // The log of an idle cluster can be without segments.
   let hasLog = (await readIdleTime(world, signal)) !== undefined;
-  /** The complete backup that was read last, with the id of the keyspace and the revision of the key in it; 0: it has no value. */
-  let later: { readonly backup: Manifest; readonly id: number; readonly revision: number } | undefined;
-  const add = (revision: number, change: KeyVersion['change'], excerpt?: string): unknown =>
+  /** What was read last: from which revision on, and the revision of the key in its complete backup; 0: it has no value. */
+  let later:
+    | { readonly from: number; readonly identity: string; readonly origin: number; readonly revision: number }
+    | undefined;
+  const add = (revision: number, change: KeyVersion['change'], value?: Uint8Array): void => {
+    if (countSince(revision) >= limit) return;
+    const excerpt = value && decodeUtf8(value)?.slice(0, EXCERPT_CHARS).toWellFormed();
     found.set(revision, { revision, time: formatMoment(revision), change, excerpt });
+    if (value !== undefined) withValue.add(revision);
+  };
   const read = async (open: OpenBackup): Promise<void> => {
     const [backup] = open.chain;
     hasLog ||= open.chain.at(-1)?.id !== open.backup.id;
@@ -86,25 +100,37 @@ async function search(
     const record = keyspaces.find(({ name }) => name === keyspace);
     if (record !== undefined && record.replication !== 'raft')
       throw new HoldfastError('HF_UNSUPPORTED', { detail: 'a leaderless keyspace has no history' });
-    // A keyspace that a restore has replaced, or that was created again, begins another history.
-    if (record === undefined || record.id !== (later ?? record).id) throw new HoldfastError('HF_NOT_FOUND');
+    if (record === undefined) throw new HoldfastError('HF_NOT_FOUND');
+    const { id, origin = id, replacedAt = 0 } = record;
+    // A keyspace that was created again begins another history.
+    if (origin !== (later?.origin ?? origin)) throw new HoldfastError('HF_NOT_FOUND');
+    if (replacedAt > backup.revision) add(replacedAt, 'restore');
     let [last, first] = [undefined as number | undefined, 0];
-    for await (const { revision, value } of readVersions(world, open, record.id, key, signal)) {
+    for await (const { revision, value } of readVersions(world, open, id, key, signal)) {
       last ??= value === undefined ? 0 : revision;
       if (revision <= backup.revision && value !== undefined) first ||= revision;
-      const excerpt = value && decodeUtf8(value)?.slice(0, EXCERPT_CHARS).toWellFormed();
-      if (countSince(revision) < limit) add(revision, value === undefined ? 'delete' : 'put', excerpt);
+      // Earlier versions are those of the staging keyspace, which no client has seen.
+      if (revision <= replacedAt) {
+        add(replacedAt, 'restore', value);
+        break;
+      }
+      add(revision, value === undefined ? 'delete' : 'put', value);
     }
     // A recovery gives the cluster another identity.
-    if (later !== undefined && later.backup.identity !== backup.identity) {
+    if (later !== undefined && later.identity !== backup.identity) {
       const isLost = later.revision <= open.revision && later.revision !== (last ?? 0);
       if (isLost) add(open.revision + 1, 'lost');
     }
-    later = { backup, id: record.id, revision: first };
+    later = {
+      from: Math.max(backup.revision, replacedAt),
+      identity: backup.identity,
+      origin,
+      revision: first,
+    };
   };
   const countSince = (revision: number): number => [...found.keys()].filter((one) => one > revision).length;
   for (let backups = 0; backups < BACKUPS_READ_MAX; backups++) {
-    const revision = later && later.backup.revision - 1;
+    const revision = later && later.from - 1;
     if (revision !== undefined && countSince(revision) >= limit) break;
     const wanted = { revision, orEarlier: true, followsLog: true, includesEarlier: true, signal, onWarning };
     try {
@@ -114,7 +140,8 @@ async function search(
       break;
     }
   }
-  return { versions: [...found.values()].sort((a, b) => b.revision - a.revision).slice(0, limit), hasLog };
+  const versions = [...found.values()].sort((a, b) => b.revision - a.revision).slice(0, limit);
+  return { versions, hasValue: withValue.has(versions.at(0)?.revision ?? 0), hasLog };
 }
 
 /** The versions of a key up to the revision of a backup, the latest first. A value is valid until the next one. */

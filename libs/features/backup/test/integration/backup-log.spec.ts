@@ -170,6 +170,38 @@ it('undoes an accident from the named change on, counts the batches that stay, a
   await log.stop();
 });
 
+it('lists the versions of a key across restores that have replaced its keyspace, and can undo one', async () => {
+  const cluster = new RepositoryCluster(1);
+  const log = startLog(cluster);
+  await log.caughtUp();
+  const db = cluster.client.keyspace('default');
+  const list = (key) => cluster.run(listKeyVersions(cluster.world, { keyspace: 'default', key, limit: 9 }));
+  const show = async (key) => (await list(key)).map(({ change, excerpt = '-' }) => `${change} ${excerpt}`);
+  const undo = async (key) => {
+    const [{ revision: before }] = (await list(key)).filter(({ change }) => change === 'delete');
+    await cluster.run(
+      restoreBackup(cluster.world, { part: { keyspace: 'default' }, rollback: true, before }),
+    );
+    await log.caughtUp();
+  };
+  await cluster.run(db.setMany(Object.entries({ first: 1, last: 2 })));
+  for (const key of ['first', 'last']) await cluster.run(db.delete(key));
+
+  await undo('last');
+  expect(await show('last')).toEqual(['restore 2', 'delete -', 'put 2']);
+  expect(await show('first')).toEqual(['restore -', 'delete -', 'put 1']);
+  await cluster.run(createBackup(cluster.world));
+  await cluster.run(db.set('last', 3));
+  await undo('first');
+  expect(await show('first')).toEqual(['restore 1', 'restore -', 'delete -', 'put 1']);
+  expect(await show('last')).toEqual(['restore 2', 'put 3', 'restore 2', 'delete -', 'put 2']);
+
+  const [{ revision: before }] = await list('last');
+  await cluster.run(restoreBackup(cluster.world, { part: { keyspace: 'default', to: 'copy' }, before }));
+  expect((await cluster.run(cluster.client.keyspace('copy').get('last')))?.value).toBe(3);
+  await log.stop();
+});
+
 it(
   'restores any moment since the oldest backup, across merges, a killed process and retention',
   FULL_SCALE_ONLY,

@@ -95,6 +95,8 @@ it('requests of one frame have links to each other', async () => {
   for (const { attributes, links, parentSpanId } of frames) {
     const others = frames.filter((other) => links.includes(other.parentSpanId ?? ''));
     expect(others.filter((other) => other.links.includes(parentSpanId ?? ''))).toHaveLength(links.length);
+    expect(attributes['server.address']).toBe('127.0.0.1');
+    expect(Number(attributes['server.port'])).toBeGreaterThan(0);
     // The background work of the gateway has no spans, and can share a frame with the requests.
     expect(links.length).toBeLessThan(Number(attributes['holdfast.frame.operations']));
     expect(links.every((link) => roots.has(link))).toBe(true);

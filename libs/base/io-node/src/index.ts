@@ -6,6 +6,7 @@ export { modeForOthers } from './private-files.ts';
 export { BlockingWriter } from './synced-writer.ts';
 export { SystemClock } from './system-clock.ts';
 export { systemRandomSeed } from './system-random-seed.ts';
+export { parseAddress } from './tcp-address.ts';
 export { TcpNetwork } from './tcp-network.ts';
 export type { TlsIdentity } from './tls-identity.ts';
 export { LogWriter } from './threads/log-writer.ts';

@@ -1,4 +1,5 @@
 import type { SentFrame } from '@holdfast/client';
+import { parseAddress } from '@holdfast/io-node';
 import { newSpanId, type SpanIds, type SpanRecord } from '@holdfast/telemetry';
 import type { RequestTrace } from './request-trace.ts';
 
@@ -42,6 +43,7 @@ export function requestSpans(trace: RequestTrace, request: EndedRequest): readon
 
 function frameSpan(trace: RequestTrace, frame: SentFrame, requestEndMs: number): SpanRecord & SpanIds {
   const { node, address, count, sentAtMs, answeredAtMs } = frame;
+  const server = parseAddress(address);
   return {
     traceId: trace.ids.traceId,
     spanId: newSpanId(),
@@ -52,7 +54,7 @@ function frameSpan(trace: RequestTrace, frame: SentFrame, requestEndMs: number):
     // A frame can have slower operations of other requests.
     endMs: answeredAtMs === 0 ? Math.max(sentAtMs, requestEndMs) : answeredAtMs,
     attributes: {
-      'server.address': address,
+      ...(server && { 'server.address': server.host, 'server.port': server.port }),
       'holdfast.node': node,
       'holdfast.frame.operations': count,
     },

@@ -57,6 +57,13 @@ it('reports a schedule of backups that the admin app can no longer run', async (
   await startMachine();
   const problem = expect.stringContaining('backups are off');
   expect((await holdfast('job', 'schedule', 'list')).out).toEqual(problem);
-  const doctor = await holdfast('doctor');
+  // Without the addresses that do not respond, the schedule is the only fault.
+  const doctor = await holdfast(
+    'doctor',
+    '--url',
+    'https://127.0.0.1:7700',
+    '--admin',
+    'https://127.0.0.1:7800',
+  );
   expect([doctor.code === 0, doctor.out]).toEqual([false, problem]);
 });

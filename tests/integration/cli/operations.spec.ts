@@ -96,14 +96,16 @@ describe('the command line', () => {
     await rows.set('before', 1);
     const args = `watch -k rotated --limit 2 --from ${revision} --token-file ${file} -u ${cluster.gatewayUrl}`;
     const watch = startCommand(cluster.directory, args.split(' '));
-    onTestFinished(() => void watch.process.kill());
+    onTestFinished(() => void watch.process.kill('SIGKILL'));
     await once(watch.process.stdout, 'data');
 
-    const rotate = (overlap: string): Promise<string> => succeed(`api-key rotate ${id} --overlap ${overlap}`);
-    writeFileSync(file, await rotate('2s'));
-    // A stream of the same old secret shows when the gateway ends them.
+    // Another stream of the old secret shows when the gateway ends them. The command must not reconnect before the file has the new one.
     const witness = await send(key, 'GET', `${cluster.gatewayUrl}/v1/keyspaces/rotated/watch`);
+    expect(witness.status).toBe(200);
+    watch.process.kill('SIGSTOP');
+    writeFileSync(file, await succeed(`api-key rotate ${id} --overlap 0s`));
     await witness.text();
+    watch.process.kill('SIGCONT');
     await rows.set('after', 2);
     expect(await watch.ended).toMatchObject({ code: 0, out: 'put\tbefore\t1\nput\tafter\t2\n' });
   });

@@ -107,7 +107,7 @@ describe('the command line', () => {
     await witness.text();
     watch.process.kill('SIGCONT');
     await rows.set('after', 2);
-    expect(await watch.ended).toMatchObject({ code: 0, out: 'put\tbefore\t1\nput\tafter\t2\n' });
+    expect(await watch.ended).toEqual({ code: 0, err: '', out: 'put\tbefore\t1\nput\tafter\t2\n' });
   });
 
   it('fails doctor while one of the gateways does not respond', async () => {

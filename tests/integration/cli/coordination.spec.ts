@@ -152,6 +152,7 @@ it.each([
   expect(await done('redrive', '--all')).toBe(id);
   await done('retry', (await done('receive')).split('\t')[0], '--dead');
   expect(await done('discard', id)).toBe(id);
+  expect(await run('redrive', id)).toMatchObject({ code: 3, out: '' });
   expect(await done('stats', '--json')).toBe(
     '{"waiting":0,"ready":0,"delayed":0,"blocked":0,"in_flight":0,"dead":0}',
   );

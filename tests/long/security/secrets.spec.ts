@@ -161,6 +161,9 @@ it('lists what a restore without the wrapping key has lost, and recovers it when
   }
   expect(await verifyNext((await db.webhooks.rotate('default', 'reissued')).secret)).toBe('reissued');
   expect((await db.access.rewrapSecrets()).unreadable).toContain('webhook default/kept');
+  expect(
+    await command(['secret', 'rewrap'], { HOLDFAST_URL: target.gatewayUrl, HOLDFAST_TOKEN: target.rootKey }),
+  ).toMatchObject({ code: 1, err: expect.stringContaining('webhook default/kept') });
 
   // This gateway rewraps the secrets by itself. The first one, which serves all requests, never gets the old key.
   await target.addGateway({

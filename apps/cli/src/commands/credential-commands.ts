@@ -5,6 +5,7 @@ import { type Grant, KEY_BYTES_MAX, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/cl
 import { decodeFile } from '@holdfast/io';
 import { parseCertificates } from '@holdfast/service/certificates';
 import { Argument, type Command } from 'commander';
+import { EXIT } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, openGateway } from '../connection.ts';
 import { grants } from '../grant-option.ts';
@@ -138,8 +139,9 @@ export function addCredentialCommands(program: Command, output: Output): void {
     .action(async (options: ConnectionOptions) => {
       await using gateway = await openGateway(options);
       const result = await gateway.access.rewrapSecrets();
-      for (const name of result.unreadable)
-        output.note(`warning: the gateway lacks the wrapping key of the ${name}`);
+      for (const name of result.unreadable) output.note(`the gateway lacks the wrapping key of the ${name}`);
+      // Scripts go on to retire the old key, which these secrets can still need.
+      if (result.unreadable.length > 0) process.exitCode = EXIT.refused;
       if (options.json === true) output.json(result);
       else
         output.line(

@@ -8,6 +8,7 @@ import {
 } from '@holdfast/client';
 import { decodeFile } from '@holdfast/io';
 import { type Command, Option } from 'commander';
+import { EXIT } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
 import { connectionOptions, type ConnectionOptions, withClient } from '../connection.ts';
 import type { Output } from '../output.ts';
@@ -191,7 +192,10 @@ export function addQueueCommands(program: Command, output: Output): void {
             for (let left = page.map(({ id }) => id); left.length > 0;) {
               const { ids } = await coordination[action]({ keyspace, name, ids: left });
               for (const id of ids) output.line(options.json === true ? JSON.stringify({ id }) : id);
-              if (ids.length === 0 && !all) output.note(`These are no dead letters: ${left.join(' ')}`);
+              if (ids.length === 0 && !all) {
+                output.note(`These are no dead letters: ${left.join(' ')}`);
+                process.exitCode = EXIT.notFound;
+              }
               left = ids.length === 0 ? [] : left.filter((id) => !ids.includes(id));
             }
           }

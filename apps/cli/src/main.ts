@@ -1,12 +1,15 @@
 #!/usr/bin/env node
 import { enableCompileCache } from 'node:module';
 import { constants, getPriority, setPriority } from 'node:os';
+import { setFlagsFromString } from 'node:v8';
 import { EXIT } from './cluster-error.ts';
 import { standardOutput } from './output.ts';
 import { runCommand } from './run-command.ts';
 
 // Compilation takes half of the time of a short command. The commands are imported below.
 enableCompileCache();
+// As in the servers: the rows of an import survive a collection, but do not belong in the old generation.
+if (process.argv[2] === 'import') setFlagsFromString('--no-allocation-site-pretenuring');
 
 /** Commands that only print what they read, so that a reader can stop them, as in `holdfast scan | head`. */
 const LISTINGS = new Set(['get', 'scan', 'watch']);

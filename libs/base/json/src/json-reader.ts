@@ -27,9 +27,10 @@ export class JsonReader {
     this.#expect(Char.openObject);
     if (this.#takes(Char.closeObject)) return;
     do {
-      const name = this.string();
+      const start = this.#skipString();
+      const name = this.#text.name(start, this.#at);
       this.#expect(Char.colon);
-      this.#readOrSkip(() => member(name));
+      this.#readOrSkip(member, name);
     } while (this.#takes(Char.comma));
     this.#expect(Char.closeObject);
   }
@@ -38,7 +39,7 @@ export class JsonReader {
   array(element: () => void): void {
     this.#expect(Char.openArray);
     if (this.#takes(Char.closeArray)) return;
-    do this.#readOrSkip(element);
+    do this.#readOrSkip(element, undefined);
     while (this.#takes(Char.comma));
     this.#expect(Char.closeArray);
   }
@@ -49,13 +50,18 @@ export class JsonReader {
     return this.#text.slice(start, this.#at);
   }
 
+  /** Like {@link source}: a view of the document. */
+  sourceBytes(): Uint8Array {
+    const start = this.#skipValue();
+    return this.#bytes.subarray(start, this.#at);
+  }
+
   value(): unknown {
     return JSON.parse(this.source());
   }
 
   string(): string {
-    const start = this.#skipValue();
-    if (this.#bytes[start] !== Char.quote) throw new SyntaxError('not a string');
+    const start = this.#skipString();
     return this.#text.string(start, this.#at);
   }
 
@@ -64,9 +70,9 @@ export class JsonReader {
     if (this.#skipSpace() < this.#bytes.length) throw new SyntaxError('text behind the document');
   }
 
-  #readOrSkip(read: () => void): void {
+  #readOrSkip<T>(read: (argument: T) => void, argument: T): void {
     const start = this.#skipSpace();
-    read();
+    read(argument);
     if (this.#at === start) this.#skipValue();
   }
 
@@ -79,6 +85,12 @@ export class JsonReader {
         ? this.#text.skipString(start)
         : skipValue(bytes, start, bytes.length, -ENVELOPE_LEVELS);
     if (this.#at < 0) throw new SyntaxError(`no JSON value at byte ${start}`);
+    return start;
+  }
+
+  #skipString(): number {
+    const start = this.#skipValue();
+    if (this.#bytes[start] !== Char.quote) throw new SyntaxError('not a string');
     return start;
   }
 

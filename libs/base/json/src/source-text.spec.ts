@@ -28,3 +28,15 @@ it('finds and decodes strings in short and long documents', async () => {
     }),
   );
 });
+
+it('tells apart the names of a long document, however alike they are', async () => {
+  const name = fc.string({ unit: fc.constantFrom('a', 'b', 'é', 'Ã', '©', '"', '\\'), maxLength: 4 });
+  await fc.assert(
+    fc.property(fc.array(name, { size: 'large' }), (names) => {
+      const texts = names.map((one) => JSON.stringify(one));
+      const source = new SourceText(utf8(texts.join('').padEnd(4096)));
+      let at = 0;
+      expect(texts.map((text) => source.name(at, (at += utf8(text).length)))).toEqual(names);
+    }),
+  );
+});

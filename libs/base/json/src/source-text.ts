@@ -1,6 +1,8 @@
 import { decodeUtf8 } from '@holdfast/io';
 import { Char, HIGH_BITS, skipPlain, skipPlainWords, skipString, toWords } from './scanner.ts';
 
+const NAME_SLOTS = 64;
+
 /**
  * The text at the byte positions that the scanner finds in one document. Decoding the document once and slicing the result is
  * several times faster than decoding each token.
@@ -9,6 +11,8 @@ export class SourceText {
   readonly #bytes: Uint8Array;
   readonly #words: Int32Array;
   readonly #text: string;
+  /** Recent results of {@link name}. */
+  #names: string[] | undefined;
   /** The position that was converted last, in bytes and in UTF-16 code units. */
   #byteAt = 0;
   #charAt = 0;
@@ -65,6 +69,23 @@ export class SourceText {
   /** The value of the valid string in `[start, end)`, which includes its quotes. */
   string(start: number, end: number): string {
     return this.characters(start + 1, end - 1);
+  }
+
+  /** Like {@link string}, for the name of a member. A long document repeats its names, and V8 hashes and interns one string only once. */
+  name(start: number, end: number): string {
+    if (this.#words.length === 0) return this.string(start, end);
+    const bytes = this.#bytes;
+    const length = end - start - 2;
+    const names = (this.#names ??= Array.from({ length: NAME_SLOTS }, () => ''));
+    const slot = (length + 7 * bytes[start + 1] + bytes[end - 2]) % NAME_SLOTS;
+    const known = names[slot];
+    let same = 0;
+    while (same < known.length && known.charCodeAt(same) === bytes[start + 1 + same]) same++;
+    if (same === length && known.length === length) return known;
+    const name = this.string(start, end);
+    // With a character for each byte, it is ASCII without escape sequences.
+    if (name.length === length) names[slot] = name;
+    return name;
   }
 
   /** The value of a valid part of a string. It must not begin or end inside an escape sequence. */

@@ -20,6 +20,7 @@ export type StrictJson =
   | readonly StrictJson[]
   | { readonly [name: string]: StrictJson };
 
+type Container = StrictJson[] | Record<string, StrictJson>;
 type Steps<T> = Generator<undefined, T, undefined>;
 
 /** A raw member of the document itself can be a list of values, such as the parameters of a statement. */
@@ -93,38 +94,50 @@ export class StrictParser {
     return true;
   }
 
+  /** One generator reads all levels, because one for each small object would cost more than parsing it. */
   *#container(): Steps<StrictJson> {
-    const object =
-      this.#next() === Char.openObject
-        ? (Object.create(NO_MEMBERS) as Record<string, StrictJson>)
-        : undefined;
-    const items: StrictJson[] = [];
-    const end = object === undefined ? Char.closeArray : Char.closeObject;
-    this.#open();
-    if (!this.#took(end)) {
-      do {
-        if (this.#endsStep()) yield;
-        if (++this.#values > this.#valuesMax) throw new RangeError('the document has too many values');
-        this.#skip();
-        let name = '';
-        if (object !== undefined) {
-          const at = this.#at;
-          name = this.#wellFormed(this.#name() ?? (yield* this.#longString()), at);
-          this.#endName(Object.hasOwn(object, name), at);
-          if (isDigit(name.charCodeAt(0))) useHashTable(object);
-        }
-        // Most values are scalars, for which a generator would cost more than parsing them.
-        let value =
-          object !== undefined && this.#rawMembers.has(name)
-            ? (this.#shortRawValue() ?? (yield* this.#rawValue()))
-            : this.#scalar();
-        if (value === undefined) value = yield* this.#isAtContainer() ? this.#container() : this.#value();
-        if (object === undefined) items.push(value);
-        else object[name] = value;
-      } while (this.#more(end));
+    const outer: Container[] = [];
+    let container = this.#openContainer();
+    const root = container;
+    for (let hasNext = !this.#took(endOf(container)); ;) {
+      while (!hasNext) {
+        this.#depth--;
+        const parent = outer.pop();
+        if (parent === undefined) return root;
+        container = parent;
+        hasNext = this.#more(endOf(container));
+      }
+      if (this.#endsStep()) yield;
+      if (++this.#values > this.#valuesMax) throw new RangeError('the document has too many values');
+      this.#skip();
+      let name: string | undefined;
+      if (!Array.isArray(container)) {
+        const at = this.#at;
+        name = this.#wellFormed(this.#name() ?? (yield* this.#longString()), at);
+        this.#endName(Object.hasOwn(container, name), at);
+        if (isDigit(name.charCodeAt(0))) useHashTable(container);
+      }
+      let value =
+        name !== undefined && this.#rawMembers.has(name)
+          ? (this.#shortRawValue() ?? (yield* this.#rawValue()))
+          : this.#scalar();
+      const inner = value === undefined && this.#isAtContainer() ? this.#openContainer() : undefined;
+      if (value === undefined) value = inner ?? (yield* this.#value());
+      if (Array.isArray(container)) container.push(value);
+      else container[name ?? ''] = value;
+      if (inner === undefined) hasNext = this.#more(endOf(container));
+      else {
+        outer.push(container);
+        container = inner;
+        hasNext = !this.#took(endOf(container));
+      }
     }
-    this.#depth--;
-    return object ?? items;
+  }
+
+  #openContainer(): Container {
+    const isObject = this.#next() === Char.openObject;
+    this.#open();
+    return isObject ? (Object.create(NO_MEMBERS) as Record<string, StrictJson>) : [];
   }
 
   /** Undefined at a value that may take more than one step: a container, or a long string with escape sequences. */
@@ -149,7 +162,7 @@ export class StrictParser {
   #name(): string | undefined {
     const start = this.#at;
     if (this.#next() !== Char.quote) this.#fail('the name of a member was expected');
-    return this.#skipScalar() ? this.#text.string(start, this.#at) : undefined;
+    return this.#skipScalar() ? this.#text.name(start, this.#at) : undefined;
   }
 
   /** Goes from the end of the name that began at `at` to its value. */
@@ -274,6 +287,10 @@ export class StrictParser {
     const position = this.#text.charIndex(Math.min(at, this.#bytes.length));
     throw new SyntaxError(`invalid JSON at character ${position}: ${what}`);
   }
+}
+
+function endOf(container: Container): number {
+  return Array.isArray(container) ? Char.closeArray : Char.closeObject;
 }
 
 /**

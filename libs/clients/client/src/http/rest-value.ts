@@ -1,4 +1,4 @@
-import { briefBytes, EMPTY_BYTES, utf8, fromBase64 } from '@holdfast/io';
+import { briefBytes, copyBriefly, EMPTY_BYTES, utf8, fromBase64 } from '@holdfast/io';
 import type { JsonReader } from '@holdfast/json';
 
 /**
@@ -32,7 +32,7 @@ export function readShownValue(reader: JsonReader): ShownValue {
     else if (name === 'content_type') contentType = utf8(reader.string());
     else if (name === 'expires_at') expiresAtMs = Date.parse(reader.string()) || 0;
     else if (name === 'lease') lease = parseRevision(reader.source());
-    else if (name === 'value') value = utf8(reader.source());
+    else if (name === 'value') value = copyBriefly(reader.sourceBytes());
     else if (name === 'text') value = utf8(reader.string());
     else if (name === 'base64') value = fromBase64(reader.string(), briefBytes);
   });

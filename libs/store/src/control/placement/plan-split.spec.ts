@@ -14,8 +14,8 @@ describe('a large range', () => {
 
   it('gives a keyspace that has grown ranges of its own first', () => {
     expect(sizeLimit(at('a'), DATA_KEYS_END, LIMITS)).toBe(100);
-    expect(planBySize(at('a'), DATA_KEYS_END, at('m', 7), 900)?.key).toEqual(at('', 7));
-    expect(planBySize(at('', 7), DATA_KEYS_END, at('m', 7), 900)?.key).toEqual(at('', 8));
+    expect(planBySize(at('a'), DATA_KEYS_END, at('m', 7), 900)?.key).toEqual(at('', 8));
+    expect(planBySize(at('a'), at('', 8), at('m', 7), 900)?.key).toEqual(at('', 7));
     expect(planBySize(at('', 7), at('', 8), at('m', 7), 900)?.key).toEqual(at('m', 7));
   });
 

@@ -78,7 +78,8 @@ export function planBySize(
 ): SplitPlan | undefined {
   const keyspace = decodeKeyspaceId(middle);
   const size = `${Math.round(bytes / 2 ** 20)} MiB`;
-  for (const bound of [dataKey(keyspace, EMPTY_BYTES), dataKey(keyspace + 1, EMPTY_BYTES)]) {
+  // A split copies the index entries of its right half, so the later keyspaces leave first. Often, the rest is then small enough.
+  for (const bound of [dataKey(keyspace + 1, EMPTY_BYTES), dataKey(keyspace, EMPTY_BYTES)]) {
     if (isInside(start, end, bound)) {
       return { key: bound, reason: `keyspace ${keyspace} has grown: its range has ${size}` };
     }

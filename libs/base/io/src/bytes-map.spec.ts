@@ -38,6 +38,8 @@ it.each([
     } else if (choice < 200) {
       expect(map.delete(key)).toBe(model.get(text));
       model.delete(text);
+    } else if (choice < 350) {
+      expect(map.getOrInsertComputed(key, () => step)).toBe(model.getOrInsert(text, step));
     } else {
       map.set(key, step);
       model.set(text, step);

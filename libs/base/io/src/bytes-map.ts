@@ -44,6 +44,23 @@ export class BytesMap<V extends {}> {
     else this.#insert(this.#spread(), key, value);
   }
 
+  /** Like the method of `Map`. It hashes the key once. */
+  getOrInsertComputed(key: Uint8Array, compute: (key: Uint8Array) => V): V {
+    if (this.#many !== undefined) {
+      const hash = hashBytes(key);
+      const first = this.#many.get(hash);
+      if (first !== undefined && equalBytes(first.key, key)) return first.value;
+      if (first === undefined && this.#collided === 0) {
+        const value = compute(key);
+        this.#many.set(hash, { key, value });
+        return value;
+      }
+    }
+    let value = this.get(key);
+    if (value === undefined) this.set(key, (value = compute(key)));
+    return value;
+  }
+
   /** @returns the value that the key had */
   delete(key: Uint8Array): V | undefined {
     const many = this.#many;

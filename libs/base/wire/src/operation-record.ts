@@ -85,7 +85,7 @@ export function writeOperationRecord(target: Uint8Array, start: number, record: 
     at += KEY.bytes;
     target.set(key, at);
     at += key.length;
-    target.set(endKey, at);
+    if (endKey.length > 0) target.set(endKey, at);
     at += endKey.length;
   }
   target.set(record.payload, at);

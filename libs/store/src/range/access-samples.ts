@@ -1,18 +1,11 @@
 import { compareBytes, EMPTY_BYTES, type KeyInterval } from '@holdfast/io';
-import {
-  allSteps,
-  type DataRequestReader,
-  isWrite,
-  OpKind,
-  ProtocolError,
-  readTransaction,
-  type Transaction,
-} from '@holdfast/wire';
+import { allSteps, type DataRequestReader, isWrite, OpKind, type Transaction } from '@holdfast/wire';
+import { toTransaction } from '../base/peers/to-transaction.ts';
 import { dataKey } from '../base/tree-keys.ts';
 import { OperationSample } from './key-sample.ts';
 
-/** The size of each sample, and how many keys of a transaction are kept. */
-const SAMPLED = { operations: 256, keys: 16 } as const;
+/** The size of each sample, how many steps of a transaction are sorted, and how many of their keys are kept. */
+const SAMPLED = { operations: 256, steps: 128, keys: 16 } as const;
 /** The work of a write, in reads of one key. */
 const WRITE_WORK = 3;
 
@@ -46,8 +39,10 @@ export class AccessSamples {
       this.queries.add({ start: key, end });
       return;
     }
-    const access = kind === OpKind.transaction ? readAccess(reader.value(op)) : undefined;
-    this.operations.add(access ?? { keys: [key], work: isWrite(kind) ? WRITE_WORK : 1 });
+    const transaction = kind === OpKind.transaction ? toTransaction(reader, op) : undefined;
+    this.operations.add(
+      transaction ? toAccess(transaction) : { keys: [key], work: isWrite(kind) ? WRITE_WORK : 1 },
+    );
   }
 
   /** Counts the part of a transaction that another range coordinates. */
@@ -56,25 +51,20 @@ export class AccessSamples {
   }
 }
 
-/** Undefined for invalid bytes, which the execution refuses. */
-function readAccess(bytes: Uint8Array): Access | undefined {
-  try {
-    return toAccess(readTransaction(bytes));
-  } catch (error) {
-    if (error instanceof ProtocolError) return undefined;
-    throw error;
-  }
-}
-
-/** Keeps the first key, the last one, and some between them. */
+/** Keeps the first key, the last one, and some between them. A large transaction is represented by some of its steps. */
 function toAccess(transaction: Transaction): Access {
   const [{ checks }, steps] = [transaction, allSteps(transaction)];
-  const all = [...checks, ...steps].map(({ keyspace, key }) => dataKey(keyspace, key)).sort(compareBytes);
-  const length = Math.min(all.length, SAMPLED.keys);
-  const stride = (all.length - 1) / Math.max(1, length - 1);
+  const some = thinOut([...checks, ...steps], SAMPLED.steps).map(({ keyspace, key }) =>
+    dataKey(keyspace, key),
+  );
+  const keys = thinOut(some.sort(compareBytes), SAMPLED.keys);
   const work = steps.reduce((sum, { kind }) => sum + (kind === OpKind.get ? 1 : WRITE_WORK), checks.length);
-  return {
-    keys: Array.from({ length }, (_, i) => all[Math.round(i * stride)]),
-    work: work / Math.max(1, length),
-  };
+  return { keys, work: work / Math.max(1, keys.length) };
+}
+
+/** The first item, the last one, and others at even distances. */
+function thinOut<T>(items: readonly T[], lengthMax: number): T[] {
+  const length = Math.min(items.length, lengthMax);
+  const stride = (items.length - 1) / Math.max(1, length - 1);
+  return Array.from({ length }, (_, i) => items[Math.round(i * stride)]);
 }

@@ -35,7 +35,14 @@ import {
   decodeKeyspaceId,
   decodeUserKey,
 } from '../base/tree-keys.ts';
-import { ELEMENT_STEPS, entrySteps, finish, rowSteps, type Work } from './state/indexes/paced-work.ts';
+import {
+  awaited,
+  ELEMENT_STEPS,
+  entrySteps,
+  finish,
+  rowSteps,
+  type Work,
+} from './state/indexes/paced-work.ts';
 import { isMaintained, type RangeIndex } from './state/indexes/range-index.ts';
 import { readDocument } from './state/indexes/row-entries.ts';
 
@@ -156,22 +163,22 @@ export class IndexCosts {
   *#ofWrites(writes: readonly RowWrite[], stepsMax: number): Work<number> {
     let steps = 0;
     /** The documents of earlier writes, which later patches change. */
-    const written = writes.length > 1 ? new BytesMap<Pick<RowWrite, 'value'>>() : undefined;
+    const written =
+      writes.length > 1 && writes.some(({ patchFlags }) => patchFlags !== undefined)
+        ? new BytesMap<Pick<RowWrite, 'value'>>()
+        : undefined;
     const budget = createDocumentBudget('patching', writes.length);
     let statements: StatementPatcher | undefined;
     for (const { key, value: given, patchFlags, lease } of writes) {
       if (!this.concerns(key)) continue;
-      let old: Row | undefined;
-      // What the tree returns can be a view that is not valid after a turn.
-      const keep = (row: { readonly revision: number; readonly value: Uint8Array } | undefined): void => {
-        const stays = given === undefined && lease !== undefined && lease !== (row && readLease(row.value));
-        old = stays
-          ? undefined
-          : row && toRow(key, { revision: row.revision, value: copyBriefly(row.value) });
-      };
       const found = this.#tree.get(key);
-      if (found instanceof Promise) yield found.then(keep);
-      else keep(found);
+      const row = found instanceof Promise ? yield* awaited(found) : found;
+      const stays = given === undefined && lease !== undefined && lease !== (row && readLease(row.value));
+      // What the tree returns can be a view that is not valid after a turn.
+      const old =
+        row === undefined || stays
+          ? undefined
+          : toRow(key, { revision: row.revision, value: copyBriefly(row.value) });
       let value = given;
       if (given !== undefined && isStatementStep({ patchFlags })) {
         value = old?.bytes;
@@ -196,8 +203,8 @@ export class IndexCosts {
       }
       // A deletion with a lease may leave the document to later steps.
       if (given !== undefined || lease === undefined) written?.set(key, { value });
-      for (const document of [old?.bytes, value])
-        if (document !== undefined) steps += yield* this.#ofVersion(key, document);
+      if (old?.bytes !== undefined) steps += yield* this.#ofVersion(key, old.bytes);
+      if (value !== undefined) steps += yield* this.#ofVersion(key, value);
       if (steps > stepsMax) break;
     }
     return steps;

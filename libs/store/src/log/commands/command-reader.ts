@@ -1,4 +1,4 @@
-import { assert, loadU16, loadU32, loadU53, toDataView } from '@holdfast/io';
+import { assert, EMPTY_BYTES, loadU16, loadU32, loadU53, toDataView } from '@holdfast/io';
 import { keyspaceAt } from '../../base/tree-keys.ts';
 import {
   type ConditionKind,
@@ -168,7 +168,7 @@ export class CommandReader {
   /** Stored value of the current op: a view into the command. */
   get value(): Uint8Array {
     const from = this.#start + OP_HEAD_BYTES + this.#keyBytes;
-    return this.#bytes.subarray(from, from + this.#valueBytes);
+    return from === this.#next ? EMPTY_BYTES : this.#bytes.subarray(from, this.#next);
   }
 
   get #keyBytes(): number {

@@ -31,7 +31,7 @@ import type { DiskSpaceMonitor } from '../../control/space/disk-space-monitor.ts
 import { type AnswerStep, reportException } from '../../base/observer.ts';
 import { ReadExecutor } from './read-executor.ts';
 import { ReadRounds } from './read-rounds.ts';
-import { toTransaction } from '../../control/transactions/to-transaction.ts';
+import { toTransaction } from '../../base/peers/to-transaction.ts';
 import { WorkShares } from '../../base/peers/work-shares.ts';
 import { WriteExecutor } from './write-executor.ts';
 import type { Merges } from '../../control/merge/merges.ts';

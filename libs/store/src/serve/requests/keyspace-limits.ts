@@ -12,7 +12,7 @@ import {
   writesValue,
 } from '@holdfast/wire';
 import { withoutDeleteStatements } from '@holdfast/expression';
-import { toTransaction } from '../../control/transactions/to-transaction.ts';
+import { toTransaction } from '../../base/peers/to-transaction.ts';
 import type { Catalog } from '../../control/membership/catalog.ts';
 
 /** A write that exceeds a limit of its keyspace. */

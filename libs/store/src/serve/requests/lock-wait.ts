@@ -8,7 +8,7 @@ import type { ReservedWrite } from '../../range/reservations.ts';
 import { NO_KEYS, type UsedKeys } from '../../range/state/transactions/used-keys.ts';
 import { partition, collectUsedKeys } from '../../control/transactions/partition.ts';
 import { dataKey } from '../../base/tree-keys.ts';
-import { toTransaction } from '../../control/transactions/to-transaction.ts';
+import { toTransaction } from '../../base/peers/to-transaction.ts';
 import { toTreeInterval } from '../../range/state/indexes/row-bounds.ts';
 
 /** A lock, and what the request that waits for it will use. */

@@ -8,7 +8,7 @@ import {
   type Transaction,
   keepRequested,
 } from '@holdfast/wire';
-import { toTransaction } from '../../control/transactions/to-transaction.ts';
+import { toTransaction } from '../../base/peers/to-transaction.ts';
 
 const HEAD_BYTES = 41;
 /** Requests up to this size are hashed in a reusable buffer. Bytes. */

@@ -46,7 +46,7 @@ import { findMislabelled } from './mislabelled-puts.ts';
 import { READ_FAILURE } from '../../range/reads.ts';
 import { RequestFingerprints } from './request-fingerprint.ts';
 import { isReadOnly } from '../../control/transactions/read-only.ts';
-import { toTransaction } from '../../control/transactions/to-transaction.ts';
+import { toTransaction } from '../../base/peers/to-transaction.ts';
 import { addPut, refusesTtl, findWriteKind } from './write-kinds.ts';
 import { RETRY_AFTER_MS } from './write-waiter.ts';
 import type { Deletion, PendingWrite, WriteProposer } from './write-proposer.ts';

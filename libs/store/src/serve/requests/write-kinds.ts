@@ -45,7 +45,7 @@ import { requestSplit } from './request-split.ts';
 import { dataKey } from '../../base/tree-keys.ts';
 import { addTransaction } from '../../control/transactions/add-transaction.ts';
 import type { DataCall } from '../../base/peers/data-call.ts';
-import { toTransaction } from '../../control/transactions/to-transaction.ts';
+import { toTransaction } from '../../base/peers/to-transaction.ts';
 import type { PendingWrite, WriteProposer } from './write-proposer.ts';
 
 /** The implementation of one kind of write. */

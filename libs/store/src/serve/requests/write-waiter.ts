@@ -7,7 +7,7 @@ import {
   RESTORING_DETAIL,
   RECORD_PAYLOAD_BYTES_MAX,
 } from '@holdfast/wire';
-import { toTransaction } from '../../control/transactions/to-transaction.ts';
+import { toTransaction } from '../../base/peers/to-transaction.ts';
 import { INDEX_REFUSALS_MAX } from '../../range/state/transactions/range-locks.ts';
 import { OF_CONDITION } from '../../range/state/writes/document-work.ts';
 import { isDocumentVerdict, type MutationOutcome, VERDICT_CODE } from '../../range/state/writes/outcome.ts';

@@ -6,7 +6,7 @@ import {
   OpKind,
   readTransactionAnswer,
 } from '@holdfast/wire';
-import { toTransaction } from '../../control/transactions/to-transaction.ts';
+import { toTransaction } from '../../base/peers/to-transaction.ts';
 
 /** The key prefix of each change feed and stream, by the id of its keyspace. */
 export type FeedPrefixes = ReadonlyMap<number, readonly Uint8Array[]>;
@@ -35,7 +35,9 @@ export function measureWrite(
   const { failedCheck, results } =
     answer === undefined ? { failedCheck: undefined, results: [] } : readTransactionAnswer(answer);
   let sum = 0;
-  for (const [i, step] of (failedCheck === undefined ? success : failure).entries()) {
+  const steps = failedCheck === undefined ? success : failure;
+  for (let i = 0; i < steps.length; i++) {
+    const step = steps[i];
     const storedBytes = results.at(i)?.storedBytes;
     // A statement stores nothing for a row that it deletes or skips.
     if (!mayCreateKey(step.kind) || (isStatementStep(step) && storedBytes === undefined)) continue;
@@ -45,6 +47,7 @@ export function measureWrite(
   return sum;
 }
 
-function countCopies(key: Uint8Array, prefixes: readonly Uint8Array[] = []): number {
+function countCopies(key: Uint8Array, prefixes: readonly Uint8Array[] | undefined): number {
+  if (prefixes === undefined) return 1;
   return 1 + 2 * prefixes.filter((prefix) => equalBytes(prefix, key.subarray(0, prefix.length))).length;
 }

@@ -1,5 +1,5 @@
-import { BytesMap, compareBytes, copyBriefly, type RangeId } from '@holdfast/io';
-import { diffEntries, IndexedPaths, type IndexEntry } from '@holdfast/index';
+import { BytesMap, compareBytes, EMPTY_BYTES, type RangeId } from '@holdfast/io';
+import { diffEntries, type IndexedDocument, IndexedPaths, type IndexEntry } from '@holdfast/index';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/expression';
 import { encodeEntryKey, isDataKey, decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
@@ -9,7 +9,7 @@ import type { LocalKeyCopier } from '../split/local-key-copier.ts';
 import { ReleasedValues } from '../unique/released-values.ts';
 import type { UniqueRows } from '../unique/unique-rows.ts';
 import { EntryBatch } from './entry-batch.ts';
-import { finish, rowSteps, type Work } from './paced-work.ts';
+import { awaited, finish, rowSteps, type Work } from './paced-work.ts';
 import { isMaintained, type RangeIndex } from './range-index.ts';
 import { openStored, RowEntries } from './row-entries.ts';
 
@@ -18,8 +18,8 @@ interface RowChange {
   /** Undefined: deleted. */
   readonly value: Uint8Array | undefined;
   readonly revision: number;
-  /** The row has no other version. The tree is not read, because it may have this one already. */
-  readonly isRestored?: boolean;
+  /** It replaces no value, so the tree is not read. A restored row can be there already. */
+  readonly isNew: boolean;
 }
 
 interface KeyspaceIndexes {
@@ -70,7 +70,9 @@ export class EntryWriter {
         if (known?.indexes.length === own.length && known.indexes.every(({ index }, i) => index === own[i]))
           return [keyspace, known];
         const paths = new IndexedPaths(own);
-        return [keyspace, { paths, indexes: own.map((index) => new RowEntries(index, paths)) }];
+        const create = (index: RangeIndex): RowEntries =>
+          new RowEntries(index, paths, encodeEntryKey(this.#range, index.id, EMPTY_BYTES));
+        return [keyspace, { paths, indexes: own.map(create) }];
       }),
     );
   }
@@ -80,10 +82,10 @@ export class EntryWriter {
   }
 
   /** A key of the tree gets a new version. The bytes stay as they are until {@link settle}. */
-  changed(key: Uint8Array, value: Uint8Array | undefined, revision: number): void {
+  changed(key: Uint8Array, value: Uint8Array | undefined, revision: number, isNew = false): void {
     if (this.#maintained.size === 0 || !isDataKey(key) || !this.#maintained.has(decodeKeyspaceId(key)))
       return;
-    this.#changes.push({ key, value, revision });
+    this.#changes.push({ key, value, revision, isNew });
   }
 
   /**
@@ -103,7 +105,7 @@ export class EntryWriter {
    * earlier revisions are not readable afterwards.
    */
   restored(key: Uint8Array, value: Uint8Array, revision: number): void {
-    this.#changes.push({ key: key.slice(), value: value.slice(), revision, isRestored: true });
+    this.#changes.push({ key: key.slice(), value: value.slice(), revision, isNew: true });
   }
 
   /** The command is not applied to its end. */
@@ -114,50 +116,48 @@ export class EntryWriter {
 
   *#write(batch: WriteBatch, changes: readonly RowChange[]): Work {
     /** Of keys that changed, what they hold by now. Only where one may change twice. */
-    const written = changes.length > 1 ? new BytesMap<RowChange>() : undefined;
+    const written =
+      changes.length > 1 && changes.some(({ isNew }) => !isNew) ? new BytesMap<RowChange>() : undefined;
     for (let first = 0; first < changes.length; first += READ_ROWS_MAX) {
       const some = changes.slice(first, first + READ_ROWS_MAX);
-      let before: readonly (Uint8Array | undefined)[] = [];
-      const keep = (found: readonly ({ readonly value: Uint8Array } | undefined)[]): void => {
-        // What the tree returns can be a view that is not valid after a turn.
-        before = found.map((row) => row && copyBriefly(row.value));
-      };
-      // Restored rows are the only ones of their command.
-      const found = some[0].isRestored === true ? [] : this.#tree.multiGet(some.map(({ key }) => key));
-      if (found instanceof Promise) yield found.then(keep);
-      else keep(found);
-      for (const [i, change] of some.entries()) {
+      // These are copies, which stay valid over a pause.
+      const found = some.every(({ isNew }) => isNew)
+        ? []
+        : yield* awaited(this.#tree.multiGet(some.map(({ key }) => key)));
+      for (let i = 0; i < some.length; i++) {
+        const change = some[i];
         const { key, value, revision } = change;
-        const earlier = written?.get(key);
-        const old = earlier === undefined ? before.at(i) : earlier.value;
+        const old = (written?.get(key) ?? found.at(i))?.value;
         written?.set(key, change);
         if (this.unique !== undefined && old !== undefined)
           this.releasedValues.add(batch, (yield* this.unique.changes(key, old, value)).left, revision);
-        yield* this.#writeRow(change, old);
+        const maintained = this.#maintained.get(decodeKeyspaceId(key));
+        if (maintained === undefined) continue;
+        const userKey = decodeUserKey(key);
+        const oldDocument = openShared(maintained, old);
+        const document = openShared(maintained, value);
+        for (const entries of maintained.indexes) {
+          if (this.#isAhead(entries, userKey)) continue;
+          let pause = this.batch.admit(rowSteps(old) + entries.elementSteps);
+          if (pause !== undefined) yield pause;
+          const before = entries.of(userKey, old, oldDocument);
+          pause = this.batch.admit(rowSteps(value) + entries.elementSteps);
+          if (pause !== undefined) yield pause;
+          if (before.length > 0 || !this.#addOnly(entries, userKey, change))
+            this.#writeEntries(entries.index.id, change, before, entries.of(userKey, value, document));
+        }
       }
     }
     this.batch.finish(batch);
   }
 
-  /** Adds the changes of one row in all indexes. It pauses between them. */
-  *#writeRow(change: RowChange, old: Uint8Array | undefined): Work {
-    const maintained = this.#maintained.get(decodeKeyspaceId(change.key));
-    if (maintained === undefined) return;
-    const userKey = decodeUserKey(change.key);
-    const rows = [old, change.value].map((stored) => ({
-      stored,
-      document: stored && openStored(maintained.paths, stored),
-    }));
-    for (const entries of maintained.indexes) {
-      if (this.#isAhead(entries, userKey)) continue;
-      const versions: (readonly IndexEntry[])[] = [];
-      for (const { stored, document } of rows) {
-        const pause = this.batch.admit(rowSteps(stored) + entries.elementSteps);
-        if (pause !== undefined) yield pause;
-        versions.push(entries.of(userKey, stored, document));
-      }
-      this.#writeEntries(entries.index.id, change, versions[0], versions[1]);
-    }
+  /** Adds the entry of a new row without copies. False if it needs {@link #writeEntries}. */
+  #addOnly(entries: RowEntries, userKey: Uint8Array, { key, value, revision }: RowChange): boolean {
+    if (value === undefined || this.right !== undefined || this.#listOrigins(key, revision).length > 0)
+      return false;
+    const only = entries.findOnly(userKey, value);
+    if (only !== undefined) this.batch.piece.put(only.key, revision, only.value);
+    return only !== undefined;
   }
 
   /** Adds the changes of one row in one index. */
@@ -197,4 +197,12 @@ export class EntryWriter {
   #isAhead({ index: { state, next } }: RowEntries, userKey: Uint8Array): boolean {
     return state === 'building' && compareBytes(userKey, next) >= 0;
   }
+}
+
+/** The document of a stored value, if several indexes read it. */
+function openShared(
+  { paths, indexes }: KeyspaceIndexes,
+  stored: Uint8Array | undefined,
+): IndexedDocument | undefined {
+  return stored === undefined || indexes.length === 1 ? undefined : openStored(paths, stored);
 }

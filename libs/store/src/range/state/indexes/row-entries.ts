@@ -1,5 +1,6 @@
 import { EMPTY_BYTES, keyText } from '@holdfast/io';
 import {
+  BulkEntryMaker,
   computingSteps,
   EntryMaker,
   type IndexedDocument,
@@ -17,6 +18,8 @@ import {
 import { ELEMENT_STEPS } from './paced-work.ts';
 import type { RangeIndex } from './range-index.ts';
 
+/** Up to this size, each index scans a row by itself, which costs less than sharing the result. Bytes. */
+const SMALL_ROW_BYTES = 1024;
 const NO_ENTRIES: readonly IndexEntry[] = [];
 
 /** Creates the entries of rows in one index. */
@@ -25,13 +28,34 @@ export class RowEntries {
   /** The steps of the last call of {@link of} for expressions and elements of arrays, which the size of the row does not show. */
   elementSteps = 0;
   readonly #maker: EntryMaker;
+  readonly #bulk: BulkEntryMaker | undefined;
+  readonly #prefixBytes: number;
   readonly #paths: IndexedPaths;
 
-  /** @param paths those of all indexes that share documents with this one */
-  constructor(index: RangeIndex, paths: IndexedPaths = new IndexedPaths([index])) {
+  /** @param paths those of all indexes that share documents with this one @param prefix of the result of {@link findOnly} */
+  constructor(
+    index: RangeIndex,
+    paths: IndexedPaths = new IndexedPaths([index]),
+    prefix: Uint8Array = EMPTY_BYTES,
+  ) {
     this.index = index;
     this.#paths = paths;
     this.#maker = new EntryMaker(index, paths);
+    this.#bulk = BulkEntryMaker.of(index, prefix);
+    this.#prefixBytes = prefix.length;
+  }
+
+  /** The entry of a small, plain row that has only one. Its key has the prefix, and is valid until the next call. */
+  findOnly(userKey: Uint8Array, stored: Uint8Array): IndexEntry | undefined {
+    this.elementSteps = 0;
+    if (stored.length > SMALL_ROW_BYTES || !isMarkedPlainJson(stored)) return undefined;
+    return this.#bulk?.buildEntry(
+      userKey,
+      stored,
+      findValueStart(stored, 0),
+      stored.length,
+      readExpiry(stored) !== 0,
+    );
   }
 
   /**
@@ -41,6 +65,8 @@ export class RowEntries {
   of(userKey: Uint8Array, stored: Uint8Array | undefined, document?: IndexedDocument): readonly IndexEntry[] {
     this.elementSteps = 0;
     if (stored === undefined) return NO_ENTRIES;
+    const only = this.findOnly(userKey, stored);
+    if (only !== undefined) return [{ key: only.key.slice(this.#prefixBytes), value: only.value }];
     const entries = this.#maker.buildEntries(
       userKey,
       document ?? openStored(this.#paths, stored),

@@ -10,6 +10,8 @@ export interface LiveVersion {
 }
 
 export const ABSENT: LiveVersion = { revision: 0, value: undefined };
+/** Absent, and neither expired nor deleted by the current command. Such a key has no index entries. */
+export const UNUSED: LiveVersion = { revision: 0, value: undefined };
 
 /** Size of the filter. It has few false positives for some hundred writes. */
 const FILTER_WORDS = 128;
@@ -26,6 +28,8 @@ export class CommandOverlay {
   readonly #filter = new Uint32Array(FILTER_WORDS);
   /** The latest writes in order, and all earlier ones. */
   #recent: { readonly key: Uint8Array; readonly version: LiveVersion }[] = [];
+  /** How many of the latest writes the filter has. Most commands read nothing after their writes. */
+  #filtered = 0;
   readonly #written = new BytesMap<LiveVersion>();
   #prefetch: (() => Promise<void>) | undefined;
 
@@ -37,8 +41,6 @@ export class CommandOverlay {
 
   /** Keeps key and value until the command is applied. @param value undefined for a delete */
   write(key: Uint8Array, revision: number, value: Uint8Array | undefined): void {
-    const bit = filterBit(key);
-    this.#filter[bit >>> 5] |= 1 << (bit & 31);
     this.#recent.push({ key, version: value === undefined ? ABSENT : { revision, value } });
   }
 
@@ -59,11 +61,17 @@ export class CommandOverlay {
   }
 
   #writtenVersion(key: Uint8Array): LiveVersion | undefined {
+    for (; this.#filtered < this.#recent.length; this.#filtered++) {
+      const added = filterBit(this.#recent[this.#filtered].key);
+      this.#filter[added >>> 5] |= 1 << (added & 31);
+    }
+    if (this.#recent.length + this.#written.size === 0) return undefined;
     const bit = filterBit(key);
     if ((this.#filter[bit >>> 5] & (1 << (bit & 31))) === 0) return undefined;
     if (this.#recent.length > RECENT_MAX) {
       for (const recent of this.#recent) this.#written.set(recent.key, recent.version);
       this.#recent = [];
+      this.#filtered = 0;
     }
     const recent = this.#recent.findLast((write) => equalBytes(write.key, key));
     if (recent !== undefined) return recent.version;
@@ -76,7 +84,7 @@ function filterBit(key: Uint8Array): number {
 }
 
 function toLiveVersion(found: Lookup | undefined): LiveVersion {
-  if (found === undefined) return ABSENT;
+  if (found === undefined) return UNUSED;
   assert(found.revision > 0, 'revisions start at 1');
   return found;
 }

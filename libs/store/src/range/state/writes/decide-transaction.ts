@@ -18,7 +18,7 @@ import {
   type Votes,
 } from '../transactions/votes.ts';
 import { combined, isArithmetic } from './arithmetic.ts';
-import { ABSENT, type LiveVersion } from './command-overlay.ts';
+import { ABSENT, UNUSED, type LiveVersion } from './command-overlay.ts';
 import { ConditionKind, isChange, MutationKind } from '../../../log/commands/command.ts';
 import type { Decision, ReadLive } from './decision.ts';
 import type { DocumentWork } from './document-work.ts';
@@ -37,6 +37,21 @@ const TURN_STEPS = 2000;
 /** The result of a statement without a document. Its one byte tells it from that of a put, also in the record of an idempotency key. */
 const NOT_RETURNED = { value: Uint8Array.of(0), contentType: EMPTY_BYTES, expiresAtMs: 0 };
 
+/** What a transaction knows about one of its keys. */
+interface KeyState {
+  readonly key: Uint8Array;
+  /** The version that an earlier step has written or read (as a copy). */
+  known: LiveVersion | undefined;
+  isWritten: boolean;
+  /** Of the last write. Earlier ones never become visible, so watches and indexes must not see them. */
+  value: Uint8Array | undefined;
+  /** See {@link PlannedWrite.isNew}. */
+  isNew: boolean;
+  /** A step deletes the key. Every replica must then know whether it had a value, because only then is that a write. */
+  isDeleted: boolean;
+  hadValue: boolean | undefined;
+}
+
 /**
  * The evaluation of a transaction. It reads one version at a time and keeps only what the response needs. The size of
  * the response is known before it is built, because a small request can name a large value many times. At most
@@ -52,12 +67,9 @@ export class TransactionEvaluator {
   #evaluateStatement: ReturnType<DocumentWork['openStatements']> | undefined;
   /** Why a check or a step has refused the transaction. */
   #refusal: MutationOutcome | undefined;
-  /** Versions written or read (as copies) by earlier steps. */
-  readonly #known = new BytesMap<LiveVersion>();
-  /** The last write of each key. Earlier ones never become visible, so watches and indexes must not see them. */
-  readonly #writes = new BytesMap<PlannedWrite>();
-  /** The keys that a step deletes. Every replica must know whether they had a value, because only then is that a write. */
-  readonly #deleted = new BytesMap<{ hadValue: boolean | undefined }>();
+  readonly #keys = new BytesMap<KeyState>();
+  /** In the order of their first writes. */
+  readonly #writes: KeyState[] = [];
   #results: StepResult[] = [];
   /** Equal on all replicas, whether or not they build the response. */
   #answerBytes: number = TRANSACTION_ANSWER_HEAD_BYTES;
@@ -76,7 +88,7 @@ export class TransactionEvaluator {
   decide(): Decision | Promise<Decision> {
     const { votes } = this.#unit;
     if (votes?.readAt !== undefined) return { outcome: outcomeOfRead(votes, votes.readAt), writes: [] };
-    const failed = this.#walk(this.#unit.checks, (check, live) => this.#check(check, live));
+    const failed = this.#walk(this.#unit.checks, (check, live, state) => this.#check(check, live, state));
     return failed instanceof Promise ? failed.then((late) => this.#perform(late)) : this.#perform(failed);
   }
 
@@ -84,22 +96,24 @@ export class TransactionEvaluator {
     return this.#answerBytes > this.#answerBytesMax;
   }
 
-  #check(check: Step, live: LiveVersion): boolean | Promise<boolean> {
-    const conclude = (result: boolean | MutationOutcome): boolean => {
-      if (typeof result !== 'boolean') this.#refusal = result;
-      else if (!result && check.returnsExisted) this.#refusal = refused('condition-failed', revision);
-      return result === true;
-    };
+  #check(check: Step, live: LiveVersion, state: KeyState): boolean | Promise<boolean> {
     const { revision } = live;
     // The key is usually written next, as by an import. A value would have to be copied.
-    if (live === ABSENT) this.#known.set(check.key, live);
+    if (revision === 0) state.known = live;
     const isOfAnswer = check.condition === ConditionKind.sameAnswer;
-    if (!isOfAnswer && check.condition !== ConditionKind.matches) return conclude(holds(check, live));
+    if (!isOfAnswer && check.condition !== ConditionKind.matches)
+      return this.#concludeCheck(check, revision, holds(check, live));
     this.#budget ??= createDocumentBudget('checking the conditions', this.#unit.checks.length);
     const result = isOfAnswer
       ? this.#documents.hasSameAnswer(check, live, this.#budget)
       : this.#documents.matches(check, live, this.#budget);
-    return after(result, conclude);
+    return after(result, (late) => this.#concludeCheck(check, revision, late));
+  }
+
+  #concludeCheck(check: Step, revision: number, result: boolean | MutationOutcome): boolean {
+    if (typeof result !== 'boolean') this.#refusal = result;
+    else if (!result && check.returnsExisted) this.#refusal = refused('condition-failed', revision);
+    return result === true;
   }
 
   #perform(ownFailedCheck: number | undefined): Decision | Promise<Decision> {
@@ -116,9 +130,8 @@ export class TransactionEvaluator {
       // Without a waiting client, a transaction that only reads has no effect.
       return { outcome: APPLIED, writes: [] };
     }
-    for (const { kind, key } of steps)
-      if (kind === MutationKind.delete) this.#deleted.set(key, { hadValue: undefined });
-    const stopped = this.#walk(steps, (step, live) => this.#do(step, live));
+    for (const { kind, key } of steps) if (kind === MutationKind.delete) this.#getState(key).isDeleted = true;
+    const stopped = this.#walk(steps, (step, live, state) => this.#do(step, live, state));
     return after(
       after(stopped, (late) => late ?? this.#validate(steps)),
       (late) => this.#conclude(failedCheck, late),
@@ -128,7 +141,7 @@ export class TransactionEvaluator {
   /** Only the last write of each key has to satisfy its schema. Returns the position of the step that has made an invalid one. */
   #validate(steps: readonly Step[]): number | undefined | Promise<number | undefined> {
     if (this.#documents.validator.schemas === undefined) return undefined;
-    const writes = this.#writes.values();
+    const writes = this.#writes;
     return after(this.#documents.validate(writes), (refusal) => {
       if (refusal === undefined) return undefined;
       this.#refusal = refusal;
@@ -154,9 +167,10 @@ export class TransactionEvaluator {
     const answer = { failedCheck, results };
     const payload = this.#isAnswered ? encodeTransactionAnswer(answer) : EMPTY_BYTES;
     const outcome = { ...APPLIED, revision, succeeded: failedCheck === undefined, payload };
-    const changes = ({ key, value }: PlannedWrite): boolean =>
-      value !== undefined || this.#deleted.get(key)?.hadValue === true;
-    return { outcome, writes: this.#writes.values().filter(changes) };
+    const writes: readonly PlannedWrite[] = this.#writes.filter(
+      ({ value, hadValue }) => value !== undefined || hadValue === true,
+    );
+    return { outcome, writes };
   }
 
   /**
@@ -165,17 +179,20 @@ export class TransactionEvaluator {
    */
   #walk(
     steps: readonly Step[],
-    visit: (step: Step, live: LiveVersion) => boolean | Promise<boolean>,
+    visit: (step: Step, live: LiveVersion, state: KeyState) => boolean | Promise<boolean>,
     from = 0,
     hasPaused = false,
   ): number | undefined | Promise<number | undefined> {
     for (let at = from; at < steps.length; at++) {
       if (at % TURN_STEPS === TURN_STEPS - 1 && !(hasPaused && at === from))
         return this.#documents.pause().then(() => this.#walk(steps, visit, at, true));
-      const live = this.#live(steps[at]);
+      const state = this.#getState(steps[at].key);
+      const live = this.#live(steps[at], state);
       if (live instanceof Promise) this.#readAhead(steps, at + 1);
       const goesOn =
-        live instanceof Promise ? live.then((late) => visit(steps[at], late)) : visit(steps[at], live);
+        live instanceof Promise
+          ? live.then((late) => visit(steps[at], late, state))
+          : visit(steps[at], live, state);
       if (goesOn instanceof Promise)
         return goesOn.then((late) => (late ? this.#walk(steps, visit, at + 1) : at));
       if (!goesOn) return at;
@@ -183,12 +200,15 @@ export class TransactionEvaluator {
     return undefined;
   }
 
-  #live({ key, kind }: Step): LiveVersion | Promise<LiveVersion> {
+  #getState(key: Uint8Array): KeyState {
+    return this.#keys.getOrInsertComputed(key, createState);
+  }
+
+  #live({ key, kind }: Step, { known, isDeleted }: KeyState): LiveVersion | Promise<LiveVersion> {
     if (kind === MutationKind.result) return ABSENT;
-    const known = this.#known.get(key);
     if (known !== undefined) return known;
     const isBlind = kind === MutationKind.put || kind === MutationKind.putAtRevision;
-    if (isBlind && !this.#isAnswered && !this.#deleted.has(key)) return ABSENT;
+    if (isBlind && !this.#isAnswered && !isDeleted) return ABSENT;
     if (kind === MutationKind.get && this.#isTooLarge) return ABSENT;
     return this.#readLive(key);
   }
@@ -196,24 +216,26 @@ export class TransactionEvaluator {
   /** Reads the blocks of the following steps in parallel. */
   #readAhead(steps: readonly Step[], from: number): void {
     for (const step of steps.slice(from, from + AHEAD_MAX)) {
-      const early = this.#live(step);
+      const early = this.#live(step, this.#getState(step.key));
       // The later read fails too and reports the error.
       if (early instanceof Promise) early.catch(() => undefined);
     }
   }
 
   /** False when a step is not possible: a patch, an increment, a sum, a minimum or a maximum. */
-  #do(step: Step, live: LiveVersion): boolean | Promise<boolean> {
+  #do(step: Step, live: LiveVersion, state: KeyState): boolean | Promise<boolean> {
     const { key, kind, value } = step;
     if (kind === MutationKind.patch)
-      return isStatementStep({ patchFlags: value[0] }) ? this.#evaluate(step, live) : this.#patch(step, live);
+      return isStatementStep({ patchFlags: value[0] })
+        ? this.#evaluate(step, live, state)
+        : this.#patch(step, live, state);
     if (kind === MutationKind.result) {
       const { revision } = this.#unit;
       this.#answer({ revision, found: false, value, contentType: RESULT_TYPE, expiresAtMs: 0 });
       return true;
     }
     if (kind === MutationKind.get) {
-      this.#read(key, live);
+      this.#read(state, live);
       return true;
     }
     if (
@@ -226,22 +248,22 @@ export class TransactionEvaluator {
       return true;
     }
     if (kind === MutationKind.put || kind === MutationKind.delete) {
-      this.#write(key, kind === MutationKind.put ? value : undefined, live, EMPTY_BYTES);
+      this.#write(state, kind === MutationKind.put ? value : undefined, live, EMPTY_BYTES);
       return true;
     }
     if (kind === MutationKind.putAtRevision) {
-      this.#write(key, putAtRevision(key, value).value, live, EMPTY_BYTES);
+      this.#write(state, putAtRevision(key, value).value, live, EMPTY_BYTES);
       return true;
     }
     if (isArithmetic(kind)) {
       const result = combined(step, live);
-      if (result !== undefined) this.#write(key, result, live, EMPTY_BYTES);
+      if (result !== undefined) this.#write(state, result, live, EMPTY_BYTES);
       return result !== undefined;
     }
     if (kind !== MutationKind.increment) throw new Error(`mutation of kind ${kind} among steps`);
     const made = incremented(step, live);
     if (made === undefined) return false;
-    this.#write(key, made.stored, live, encodeInt64(made.counter));
+    this.#write(state, made.stored, live, encodeInt64(made.counter));
     return true;
   }
 
@@ -250,18 +272,17 @@ export class TransactionEvaluator {
     return createDocumentBudget('patching', Math.max(success.length, failure.length));
   }
 
-  #patch(step: Step, live: LiveVersion): boolean | Promise<boolean> {
+  #patch(step: Step, live: LiveVersion, state: KeyState): boolean | Promise<boolean> {
     const before = { revision: live.revision, value: undefined };
     this.#budget ??= this.#createPatchBudget();
     return after(this.#documents.patch(step, live, this.#budget), (result) => {
       if ('verdict' in result) this.#refusal = result;
-      else this.#write(step.key, result.stored, before, EMPTY_BYTES, result);
+      else this.#write(state, result.stored, before, EMPTY_BYTES, result);
       return this.#refusal === undefined;
     });
   }
 
-  async #evaluate(step: Step, live: LiveVersion): Promise<boolean> {
-    const { key } = step;
+  async #evaluate(step: Step, live: LiveVersion, state: KeyState): Promise<boolean> {
     const hadValue = live.revision !== 0;
     this.#budget ??= this.#createPatchBudget();
     this.#evaluateStatement ??= this.#documents.openStatements(this.#budget);
@@ -273,8 +294,9 @@ export class TransactionEvaluator {
     const { isChanged, stored: value, returned } = result;
     const { revision } = this.#unit;
     if (isChanged) {
-      this.#plan(key, value);
-      this.#deleted.set(key, { hadValue: this.#deleted.get(key)?.hadValue ?? hadValue });
+      this.#plan(state, value);
+      state.isDeleted = true;
+      state.hadValue ??= hadValue;
     }
     const shown = returned?.value === undefined ? NOT_RETURNED : readStoredValue(returned.value);
     // A deleted row is returned with the revision that it had.
@@ -287,7 +309,7 @@ export class TransactionEvaluator {
     return true;
   }
 
-  #read(key: Uint8Array, live: LiveVersion): void {
+  #read(state: KeyState, live: LiveVersion): void {
     if (live.value === undefined) {
       this.#answer({
         revision: 0,
@@ -303,24 +325,23 @@ export class TransactionEvaluator {
       this.#answer({ revision: 0, found: true, value, contentType, expiresAtMs: 0 });
       return;
     }
-    const kept = this.#known.get(key) ?? { revision: live.revision, value: live.value.slice() };
-    this.#known.set(key, kept);
+    const kept = (state.known ??= { revision: live.revision, value: live.value.slice() });
     this.#answer({ revision: kept.revision, found: true, ...readStoredValue(kept.value ?? EMPTY_BYTES) });
   }
 
   /** @param patch if the step is one: `returned` is a stored value for the result, in place of `answer` */
   #write(
-    key: Uint8Array,
+    state: KeyState,
     value: Uint8Array | undefined,
     before: LiveVersion,
     answer: Uint8Array,
     patch?: { readonly returned?: Uint8Array | undefined },
   ): void {
     const { revision } = this.#unit;
-    this.#plan(key, value);
+    this.#plan(state, value);
     const found = before.revision !== 0;
-    const deleted = this.#deleted.get(key);
-    if (deleted !== undefined) deleted.hadValue ??= found;
+    state.isNew ||= before === UNUSED;
+    if (state.isDeleted) state.hadValue ??= found;
     const storedBytes = patch && value?.length;
     if (patch?.returned !== undefined)
       this.#answer({ revision, found, storedBytes, ...readStoredValue(patch.returned) });
@@ -328,10 +349,12 @@ export class TransactionEvaluator {
       this.#answer({ revision, found, storedBytes, value: answer, contentType: EMPTY_BYTES, expiresAtMs: 0 });
   }
 
-  #plan(key: Uint8Array, value: Uint8Array | undefined): void {
+  #plan(state: KeyState, value: Uint8Array | undefined): void {
     const { revision } = this.#unit;
-    this.#known.set(key, value === undefined ? ABSENT : { revision, value });
-    this.#writes.set(key, { key, value });
+    state.known = value === undefined ? ABSENT : { revision, value };
+    state.value = value;
+    if (!state.isWritten) this.#writes.push(state);
+    state.isWritten = true;
   }
 
   #answer(result: StepResult): void {
@@ -339,6 +362,18 @@ export class TransactionEvaluator {
     if (this.#isTooLarge) this.#results = [];
     else if (this.#isAnswered) this.#results.push(result);
   }
+}
+
+function createState(key: Uint8Array): KeyState {
+  return {
+    key,
+    known: undefined,
+    isWritten: false,
+    value: undefined,
+    isNew: false,
+    isDeleted: false,
+    hadValue: undefined,
+  };
 }
 
 /** The outcome of a read-only transaction. @param votes of all its parts, at `revision` */

@@ -8,6 +8,8 @@ export interface PlannedWrite {
   readonly key: Uint8Array;
   /** Stored value; undefined: deletes. */
   readonly value: Uint8Array | undefined;
+  /** The decision has found the key `UNUSED`. That holds only until the next write of its command. */
+  readonly isNew?: boolean;
 }
 
 /** A put whose key ends in the revision of its transaction. @param key ends in `keyOfNextRevision` */

@@ -63,16 +63,22 @@ export class RowWriter {
     this.entries.follow(indexes, origins);
   }
 
-  /** The only place that writes a version of a key. @param value undefined: deletes */
+  /**
+   * The only place that writes a version of a key.
+   *
+   * @param value undefined: deletes
+   * @param isNew neither the tree nor the command has a value of the key, not even an expired one
+   */
   write(
     key: Uint8Array,
     value: Uint8Array | undefined,
     revision: number,
     overlay: CommandOverlay | undefined,
     kind: ChangeKind = value === undefined ? ChangeKind.delete : ChangeKind.put,
+    isNew = false,
   ): void {
     overlay?.write(key, revision, value);
-    this.entries.changed(key, value, revision);
+    this.entries.changed(key, value, revision, isNew);
     if (this.listener !== undefined && isDataKey(key)) this.listener.changed(kind, key, revision, value);
     if (value === undefined) {
       this.batch.delete(key, revision);

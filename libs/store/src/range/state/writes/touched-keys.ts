@@ -25,11 +25,11 @@ export function touchedKeys({
   if (kind !== MutationKind.transaction) return [touched(success[0].key)];
   const result = findResult({ success });
   if (result !== undefined) return [touched(result.key)];
-  const keys = new BytesMap<Uint8Array>();
+  const keys = new BytesMap<TouchedKey>();
   for (const list of [checks, success, failure, votes?.keys ?? []]) {
-    for (const { key } of list) keys.set(key, key);
+    for (const { key } of list) keys.getOrInsertComputed(key, touched);
   }
-  return keys.values().map(touched);
+  return keys.values();
 }
 
 function touched(key: Uint8Array): TouchedKey {

@@ -149,9 +149,14 @@ export function atPlace<T>(place: string, read: () => T): T {
   try {
     return read();
   } catch (error) {
-    if (!(error instanceof HoldfastError)) throw error;
-    throw new HoldfastError(error.code, { detail: `${place}: ${error.detail ?? error.info.title}` });
+    throw toPlacedError(place, error);
   }
+}
+
+/** The error of {@link atPlace}, for a loop in which formatting each place would cost too much. */
+export function toPlacedError(place: string, error: unknown): unknown {
+  if (!(error instanceof HoldfastError)) return error;
+  return new HoldfastError(error.code, { detail: `${place}: ${error.detail ?? error.info.title}` });
 }
 
 function isJson(headers: FastifyRequest['headers']): boolean {

@@ -213,7 +213,12 @@ export function toWritten(
   if (patch) checkPatchedPut(stored);
   if (keepsTtl && hasTtl)
     throw new HoldfastError('HF_BAD_REQUEST', { detail: 'keep_ttl and ttl_ms exclude each other' });
-  return { ...stored, ttlMs, patchFlags: toPutFlags(patch, keepsTtl) };
+  return {
+    value: stored.value,
+    contentType: stored.contentType,
+    ttlMs,
+    patchFlags: toPutFlags(patch, keepsTtl),
+  };
 }
 
 /** @throws HoldfastError HF_BAD_REQUEST unless exactly one of the two is given; HF_KEY_INVALID, HF_KEY_TOO_LARGE. */

@@ -28,7 +28,7 @@ import {
   receiptSchema,
 } from '../coordination/coordination-schema.ts';
 import { toFence } from '../coordination/write-conditions.ts';
-import { atPlace, readMember } from '../../core/json-body.ts';
+import { readMember, toPlacedError } from '../../core/json-body.ts';
 import { toFieldCondition } from '../values/patch.ts';
 import type { SealedReads } from './sealed-reads.ts';
 import { jsonValueSchema, toStored } from '../values/json-value.ts';
@@ -214,9 +214,18 @@ export function* readTransaction(
     });
   }
 
-  const expanded = yield* readEach(checks, 'checks', checkSchema, (check) => toChecks(check, reads));
+  const expanded: (RequestedCheck & Placed)[] = [];
+  const checkPositions: number[] = [];
+  let position = 0;
+  yield* readEach(checks, 'checks', checkSchema, (given) => {
+    for (const check of toChecks(given, reads)) {
+      expanded.push(retryOf === undefined ? check : { ...check, retryOf });
+      checkPositions.push(position);
+    }
+    position++;
+  });
   const transaction = {
-    checks: expanded.flat().map((check) => (retryOf === undefined ? check : { ...check, retryOf })),
+    checks: expanded,
     success: yield* readEach(success, 'then', stepSchema, (step) => readStep(step, reads)),
     failure: yield* readEach(failure, 'else', stepSchema, (step) => readStep(step)),
     ...(fences.length > 0 && {
@@ -231,7 +240,7 @@ export function* readTransaction(
       reschedule: yield* readEach(reschedule, 'reschedule', rescheduleSchema, fromJsonForm),
     }),
   };
-  return { transaction, checkPositions: expanded.flatMap((list, position) => list.map(() => position)) };
+  return { transaction, checkPositions };
 }
 
 export function hasReads({ checks, then: steps }: z.output<typeof envelopeSchema>): boolean {
@@ -249,17 +258,21 @@ export function* readEach<S extends z.ZodType, T>(
   read: (item: z.output<S>) => T,
 ): Generator<undefined, readonly T[], undefined> {
   const results: T[] = [];
-  for (const [i, json] of items.entries()) {
-    const item = readMember(schema, json, [member, i]);
-    results.push(atPlace(`${member}.${i}`, () => read(item)));
+  for (let i = 0; i < items.length; i++) {
+    const item = readMember(schema, items[i], [member, i]);
+    try {
+      results.push(read(item));
+    } catch (error) {
+      throw toPlacedError(`${member}.${i}`, error);
+    }
     yield;
   }
   return results;
 }
 
 function toChecks(check: Check, reads: SealedReads | undefined): readonly (RequestedCheck & Placed)[] {
+  if (check.reads === undefined || reads === undefined) return [toCheck(check)];
   const { reads: sealed, keyspace, ...others } = check;
-  if (sealed === undefined || reads === undefined) return [toCheck(check)];
   if (keyspace === 'default' && Object.keys(others).length === 0) return reads.open(sealed);
   throw new HoldfastError('HF_BAD_REQUEST', { detail: 'a check with reads has no other members' });
 }
@@ -268,19 +281,21 @@ function toCheck(check: Check): RequestedCheck & Placed {
   const { keyspace, revision, exists, value, text, base64 } = check;
   const comparesValue = value !== undefined || text !== undefined || base64 !== undefined;
   const where = toFieldCondition(keyspace, check);
-  const given = [revision !== undefined, exists !== undefined, where !== undefined, comparesValue].filter(
-    Boolean,
-  ).length;
+  const given =
+    Number(revision !== undefined) +
+    Number(exists !== undefined) +
+    Number(where !== undefined) +
+    Number(comparesValue);
   if (given !== 1) {
     throw new HoldfastError('HF_BAD_REQUEST', {
       detail: 'a check needs exactly one of revision, exists, where and a value',
     });
   }
-  const place = { keyspace, key: decodeKey(check) };
-  if (revision !== undefined) return { ...place, condition: Condition.revisionEquals, revision };
-  if (where !== undefined) return { ...place, condition: Condition.matches, value: where };
-  if (exists !== undefined) return { ...place, condition: exists ? Condition.exists : Condition.absent };
-  return { ...place, condition: Condition.valueEquals, value: toStored({ value, text, base64 }).value };
+  const key = decodeKey(check);
+  if (revision !== undefined) return { keyspace, key, condition: Condition.revisionEquals, revision };
+  if (where !== undefined) return { keyspace, key, condition: Condition.matches, value: where };
+  if (exists !== undefined) return { keyspace, key, condition: exists ? Condition.exists : Condition.absent };
+  return { keyspace, key, condition: Condition.valueEquals, value: toStored({ value, text, base64 }).value };
 }
 
 /** Returns a step whose value the client does not scan again. */
@@ -305,20 +320,24 @@ export function readStep(json: Step, reads?: SealedReads): RequestedStep & Place
 }
 
 function toStep(step: Exclude<Step, { op: 'evaluate' }>): RequestedStep & Placed {
-  const place = { keyspace: step.keyspace, key: decodeKey(step) };
+  const { keyspace } = step;
+  const key = decodeKey(step);
   switch (step.op) {
     case 'get':
-      return { kind: OpKind.get, ...place };
+      return { kind: OpKind.get, keyspace, key };
     case 'put':
     case 'patch':
-    case 'merge':
-      return { kind: OpKind.put, ...place, ...toWritten(step), lease: step.lease };
+    case 'merge': {
+      const { value, contentType, ttlMs, patchFlags } = toWritten(step);
+      return { kind: OpKind.put, keyspace, key, value, contentType, ttlMs, patchFlags, lease: step.lease };
+    }
     case 'delete':
-      return { kind: OpKind.delete, ...place };
+      return { kind: OpKind.delete, keyspace, key };
     case 'increment':
       return {
         kind: OpKind.increment,
-        ...place,
+        keyspace,
+        key,
         value: encodeInt64(step.delta),
         ttlMs: step.ttl_ms,
         lease: step.lease,

@@ -39,18 +39,18 @@ export function toStored(
   readonly value: Uint8Array;
   readonly contentType: Uint8Array;
 } {
-  const given = [value, text, base64].filter((form) => form !== undefined).length;
+  const given = Number(value !== undefined) + Number(text !== undefined) + Number(base64 !== undefined);
   if (given !== 1) {
     throw new HoldfastError('HF_BAD_REQUEST', {
       detail: 'exactly one of value, text and base64 is required',
     });
   }
-  const [bytes, typeOfForm] =
-    value !== undefined
-      ? [Buffer.from(value.text), JSON_BYTES]
-      : text !== undefined
-        ? [encodeUtf8(text), TEXT_BYTES]
-        : [Buffer.from(base64 ?? '', 'base64'), EMPTY_BYTES];
+  const bytes = value
+    ? Buffer.from(value.text)
+    : text === undefined
+      ? Buffer.from(base64 ?? '', 'base64')
+      : encodeUtf8(text);
+  const typeOfForm = value ? JSON_BYTES : text === undefined ? EMPTY_BYTES : TEXT_BYTES;
   if (bytes === undefined) throw new HoldfastError('HF_BAD_REQUEST', { detail: 'text has a lone surrogate' });
   if (bytes.length > bytesMax) throw new HoldfastError('HF_VALUE_TOO_LARGE');
   return { value: bytes, contentType: type === undefined ? typeOfForm : utf8(type) };

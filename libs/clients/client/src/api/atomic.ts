@@ -141,10 +141,13 @@ export class Atomic<T> {
    */
   check(key: Key, wanted: Check<T>): this {
     this.#draft.checkOpen();
+    const { condition, revision, value } = this.#toCondition(wanted);
     this.#draft.checks.push({
       keyspace: this.#requests.keyspace,
-      ...this.#toCondition(wanted),
       key: keyBytes(key),
+      condition,
+      revision,
+      value,
     });
     return this;
   }
@@ -332,8 +335,7 @@ export class AtomicSteps<T> {
 
   /** Its result is a {@link Written}. */
   set(key: Key, value: T, options: SetStepOptions = {}): this {
-    const request = this.#requests.set(keyBytes(key), value, options);
-    return this.#add({ ...request, kind: OpKind.put }, written);
+    return this.#add(this.#requests.set(keyBytes(key), value, options), written);
   }
 
   /** Its result is a {@link Patched}. */

@@ -47,7 +47,7 @@ import {
   type TransactResult,
 } from './query/transact.ts';
 import { controlLists, controlRequest, controlStatements, controlTransaction } from './controlled-calls.ts';
-import { checkedValues } from '../base/refusal.ts';
+import { isChecked } from '../base/refusal.ts';
 import { Batch } from './batch.ts';
 import { type Codec, json } from './codec.ts';
 import { Election } from './coordination/election.ts';
@@ -430,7 +430,7 @@ export class Client {
   execute(operation: DataOperation, signal?: AbortSignalLike): Promise<OpResult>;
   // `DirectClient` passes operations of all kinds, and the checks are generated from this signature.
   execute(operation: Operation, signal?: AbortSignalLike): Promise<OpResult> {
-    return execute(this.#transport, capture(operation, checkedValues), asIs, signal);
+    return execute(this.#transport, capture(operation, isChecked), asIs, signal);
   }
 
   /** Watches changes as bytes. `sink` is never called before this returns. */

@@ -1,4 +1,4 @@
-import { compareBytes, EMPTY_BYTES, keyText } from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, equalBytes, keyText, utf8 } from '@holdfast/io';
 import { findJsonProblem } from '@holdfast/json';
 import {
   listQueueSteps,
@@ -100,6 +100,8 @@ export function validateOperation(operation: Operation): HoldfastError | undefin
 }
 
 const SPACE = 0x20;
+/** The usual type, which need not be decoded and parsed for each step. */
+const JSON_TYPE = utf8('application/json');
 
 /** Whether HTTP can carry the bytes as the value of a header field, which it trims (RFC 9110, section 5.5). */
 export function fitsHeader(bytes: Uint8Array): boolean {
@@ -108,12 +110,19 @@ export function fitsHeader(bytes: Uint8Array): boolean {
   );
 }
 
-/** A gateway copies the steps when it checks their rights, so it is their values that are remembered. */
-export const checkedValues: WeakSet<Uint8Array> = new WeakSet<Uint8Array>();
+/** The member of a step that has its value once that is validated. A copy of the step keeps it, and JSON cannot forge it. */
+const CHECKED_VALUE = Symbol('checked value');
+
+type CheckedStep = RequestedStep & { [CHECKED_VALUE]?: Uint8Array | undefined };
+
+/** Whether the step has the value with which it has passed {@link checkedStep}. */
+export function isChecked(step: Partial<CheckedStep>): boolean {
+  return step.value !== undefined && step[CHECKED_VALUE] === step.value;
+}
 
 /**
  * Validates the value of a step ahead of its transaction, so that a gateway can divide this work among turns of the event loop.
- * The value must not change afterwards, and must not be used in another step.
+ * The step and its bytes must not change afterwards.
  *
  * @param isParsedJson the value has the type of JSON, and the strict parser has already scanned it
  * @throws HoldfastError `HF_BAD_REQUEST`
@@ -122,7 +131,7 @@ export const checkedValues: WeakSet<Uint8Array> = new WeakSet<Uint8Array>();
 export function checkedStep<S extends RequestedStep>(step: S, isParsedJson = false): S {
   const refusal = isParsedJson ? undefined : valueRefusal(step);
   if (refusal !== undefined) throw refusal;
-  if (step.value !== undefined) checkedValues.add(step.value);
+  (step as CheckedStep)[CHECKED_VALUE] = step.value;
   return step;
 }
 
@@ -133,13 +142,13 @@ function valueRefusal({
   value = EMPTY_BYTES,
 }: Operation | RequestedStep): HoldfastError | undefined {
   if (!writesValue(kind) || contentType === undefined) return undefined;
-  const type = keyText(contentType);
-  if (type !== '' && !isMediaType(type))
+  const type = equalBytes(contentType, JSON_TYPE) ? undefined : keyText(contentType);
+  if (type !== undefined && type !== '' && !isMediaType(type))
     return new HoldfastError('HF_BAD_REQUEST', {
       detail:
         'a content type must be a media type such as text/plain, in ASCII and without surrounding spaces',
     });
-  if (!isJsonType(type)) return undefined;
+  if (type !== undefined && !isJsonType(type)) return undefined;
   const problem = findJsonProblem(value);
   if (problem === undefined) return undefined;
   return new HoldfastError('HF_BAD_REQUEST', { detail: `the value is not valid JSON: ${problem}` });
@@ -201,7 +210,7 @@ function transactionRefusal(transaction: TransactionRequest): HoldfastError | un
     }
     const problem = findLeaseProblem(step);
     if (problem !== undefined) return new HoldfastError('HF_BAD_REQUEST', { detail: problem });
-    const refusal = value !== undefined && checkedValues.has(value) ? undefined : valueRefusal(step);
+    const refusal = isChecked(step) ? undefined : valueRefusal(step);
     if (refusal !== undefined) return refusal;
   }
   return undefined;

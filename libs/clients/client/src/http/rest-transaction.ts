@@ -77,7 +77,7 @@ export function transactionBody({ transaction, keyspace }: Operation): string {
     if (check.sealed !== undefined) return JSON.stringify({ reads: check.sealed });
     return check.condition === Condition.matches
       ? withCondition(toPlaceJson(check, keyspace), check.value)
-      : JSON.stringify({ ...toPlaceJson(check, keyspace), ...checkJson(check) });
+      : `{${formatPlace(check, keyspace)},${formatCheck(check)}}`;
   });
   const retryOf = findRetryOf(checks);
   const retry = retryOf === undefined ? '' : `"retry_of":${retryOf},`;
@@ -92,7 +92,7 @@ function formatStep(step: RequestedStep, keyspace: Operation['keyspace']): strin
   const text =
     isPlain && skipDistinct(value, 0, value.length, 0) === value.length ? decodeUtf8(value) : undefined;
   if (text === undefined) return JSON.stringify(toStepsJson([step], keyspace)[0]);
-  return `${JSON.stringify(toPlaceJson(step, keyspace)).slice(0, -1)},"op":"put","value":${text}}`;
+  return `{${formatPlace(step, keyspace)},"op":"put","value":${text}}`;
 }
 
 export function toStepsJson(
@@ -109,18 +109,30 @@ export function withCondition(json: JsonObject, where: Uint8Array | undefined): 
   return withParameters({ ...json, where: condition.text }, condition);
 }
 
-function toPlaceJson(part: RequestedCheck | RequestedStep, byDefault: Operation['keyspace']): JsonObject {
-  const [keyspace, key] = [part.keyspace ?? byDefault, keyText(part.key)];
+function toPlaceJson(
+  part: RequestedCheck | RequestedStep,
+  byDefault: Operation['keyspace'],
+): Pick<Operation, 'keyspace'> & Readonly<Partial<Record<'key' | 'key_base64url', string>>> {
+  const keyspace = part.keyspace ?? byDefault;
+  const key = keyText(part.key);
   // Gateways take the step of a statement only in the form in which they have returned it.
   const isText = UNESCAPED_KEY.test(key) && !('kind' in part && isStatementStep(part));
   return isText ? { keyspace, key } : { keyspace, key_base64url: base64Url(part.key) };
 }
 
-function checkJson({ condition, revision = 0, value = EMPTY_BYTES }: RequestedCheck): JsonObject {
-  if (condition === Condition.valueEquals) return { base64: base64(value) };
-  if (condition === Condition.exists) return { exists: true };
+/** The members of {@link toPlaceJson}, whose keys need no escapes. */
+function formatPlace(part: RequestedCheck | RequestedStep, byDefault: Operation['keyspace']): string {
+  const { keyspace, key, key_base64url: encoded } = toPlaceJson(part, byDefault);
+  return `"keyspace":${JSON.stringify(keyspace)},${key === undefined ? `"key_base64url":"${encoded}"` : `"key":"${key}"`}`;
+}
+
+function formatCheck({ condition, revision = 0, value = EMPTY_BYTES }: RequestedCheck): string {
+  if (condition === Condition.valueEquals) return `"base64":"${base64(value)}"`;
+  if (condition === Condition.exists) return '"exists":true';
   // No version has revision 0.
-  return condition === Condition.absent || revision === 0 ? { exists: false } : { revision };
+  return condition === Condition.absent || revision === 0
+    ? '"exists":false'
+    : `"revision":${JSON.stringify(revision)}`;
 }
 
 /** A step without its key, as a transaction and a batch have it. */

@@ -208,8 +208,9 @@ export class Caller {
       const span = 'kind' in step ? { key: step.key } : toSpan(step);
       const granted = this.#demand(writes ? 'write' : 'read', name, span, HIDDEN_STEP);
       if (writes && returnsValue(step)) this.#onAccess?.('read', name);
-      const mayDelay = !('retryOf' in step) || this.#mayReserve(name, granted, span);
-      return { ...step, keyspace: granted, ...(!mayDelay && { retryOf: undefined }) };
+      if ('retryOf' in step && !this.#mayReserve(name, granted, span))
+        return { ...step, keyspace: granted, retryOf: undefined };
+      return step.keyspace === granted ? step : { ...step, keyspace: granted };
     };
     return {
       checks: checks.map(permitted),

@@ -6,32 +6,30 @@ import {
   type JsonRecord,
   type KeyRule,
   listMembers,
+  mapRecords,
   toDocuments,
   toKey,
   type Unreadable,
 } from '@holdfast/import';
+import { decodeUtf8 } from '@holdfast/io';
 import { findJsonProblem } from '@holdfast/json';
-import type { Row } from '../store/store.ts';
+import { asBuffer, type Row } from '../store/store.ts';
 import { UsageError } from '../usage-error.ts';
 import type { Numbered } from './import-rows.ts';
-import { decodeText } from './json-row.ts';
 
 /** The rows of records, and the records that are none. */
-export async function* toRows(
+export function toRows(
   records: AsyncIterable<JsonRecord | Unreadable>,
   rule: KeyRule,
-): AsyncGenerator<Numbered | Unreadable> {
-  for await (const record of toDocuments(records, rule)) {
-    if ('reason' in record) {
-      yield record;
-      continue;
-    }
+): AsyncIterable<Numbered | Unreadable> {
+  return mapRecords(toDocuments(records, rule), (record) => {
+    if ('reason' in record) return record;
     const { line, key, bytes } = record;
-    yield {
+    return {
       line,
-      entry: { key: Buffer.from(key), bytes: Buffer.from(bytes), contentType: 'application/json' },
+      entry: { key: Buffer.from(key), bytes: asBuffer(bytes), contentType: 'application/json' },
     };
-  }
+  });
 }
 
 /** The document of a row, with its key in a field. @throws UsageError when an import would not give the same row */
@@ -40,7 +38,7 @@ export function toDocument(
   field: string,
   format: Format,
 ): string {
-  const key = decodeText(keyBytes);
+  const key = decodeUtf8(keyBytes);
   const isJson = isJsonType(contentType) && findJsonProblem(bytes) === undefined;
   const text = isJson ? bytes.toString().trim() : '';
   const name = JSON.stringify(keyBytes.toString());

@@ -1,9 +1,10 @@
 /** The output of `etcdctl get --prefix '' -w json`: `{"header": …, "kvs": [{"key": base64, "value": base64, …}, …], "count": n}`. */
 import { prepend, splitArray, type Unreadable } from '@holdfast/import';
+import { decodeUtf8 } from '@holdfast/io';
 import { findJsonProblem } from '@holdfast/json';
 import { UsageError } from '../usage-error.ts';
 import type { Numbered } from './import-rows.ts';
-import { decodeBase64, decodeText, RowError } from './json-row.ts';
+import { decodeBase64, RowError } from './json-row.ts';
 
 /** The header has four numbers. In characters. */
 const HEAD_CHARS = 4096;
@@ -54,7 +55,7 @@ function toRow(text: string, line: number): Numbered | Unreadable | undefined {
 
 /** Values of etcd have no type. Their bytes are kept, and objects and arrays become visible to queries. */
 function chooseContentType(bytes: Buffer): string {
-  const text = decodeText(bytes);
+  const text = decodeUtf8(bytes);
   if (text === undefined || text.includes('\0')) return 'application/octet-stream';
   return /^\s*[[{]/.test(text) && findJsonProblem(bytes) === undefined
     ? 'application/json'

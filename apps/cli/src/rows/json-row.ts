@@ -1,11 +1,10 @@
 import { isJsonType } from '@holdfast/client';
 import { parseTime } from '@holdfast/import';
-import { formatField } from '@holdfast/io';
+import { decodeUtf8, formatField } from '@holdfast/io';
 import { isPlainJson, parseVerbatimJson } from '@holdfast/json';
 import type { Entry, Row } from '../store/store.ts';
 
 const TEXT_TYPE = /^text\/[^;]+(?:;\s*charset="?utf-8"?\s*)?$/i;
-const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
 /** A row in the JSON of the gateway: one key, and one of `value` (JSON), `text` and `base64`. */
 export interface JsonRow {
@@ -22,17 +21,8 @@ export interface JsonRow {
   readonly base64?: string;
 }
 
-/** The text of the bytes; undefined when they are not valid UTF-8. */
-export function decodeText(bytes: Buffer): string | undefined {
-  try {
-    return utf8.decode(bytes);
-  } catch {
-    return undefined;
-  }
-}
-
 export function keyMember(key: Buffer): Pick<JsonRow, 'key' | 'key_base64url'> {
-  const text = decodeText(key);
+  const text = decodeUtf8(key);
   return text === undefined ? { key_base64url: key.toString('base64url') } : { key: text };
 }
 
@@ -40,7 +30,7 @@ export function keyMember(key: Buffer): Pick<JsonRow, 'key' | 'key_base64url'> {
 export function valueMember(bytes: Buffer, contentType: string, exact = false): JsonRow {
   const type = contentType === '' ? {} : { content_type: contentType };
   const isJson = isJsonType(contentType);
-  const text = !exact && (isJson || TEXT_TYPE.test(contentType)) ? decodeText(bytes) : undefined;
+  const text = !exact && (isJson || TEXT_TYPE.test(contentType)) ? decodeUtf8(bytes) : undefined;
   if (text !== undefined && !isJson) return { ...type, text };
   const value = text === undefined ? undefined : parseJson(text);
   return value === undefined ? { ...type, base64: bytes.toString('base64') } : { ...type, value };
@@ -48,7 +38,7 @@ export function valueMember(bytes: Buffer, contentType: string, exact = false): 
 
 /** Formats a key as one field of a line. */
 export function keyField(key: Buffer): string {
-  const text = decodeText(key);
+  const text = decodeUtf8(key);
   return text === undefined ? `base64url:${key.toString('base64url')}` : formatField(text);
 }
 
@@ -66,10 +56,9 @@ export function jsonRow(row: Row, exact = false): JsonRow {
 /** The text of {@link jsonRow}. A document that is stored on one line is copied, which is several times as fast as parsing it exactly. */
 export function formatJsonRow(row: Row, exact: boolean): string {
   const { bytes, contentType } = row;
-  const text = !exact && isJsonType(contentType) && isPlainJson(bytes) ? bytes.toString() : undefined;
-  if (text === undefined) return JSON.stringify(jsonRow(row, exact));
+  if (exact || !isJsonType(contentType) || !isPlainJson(bytes)) return JSON.stringify(jsonRow(row, exact));
   const head = JSON.stringify(headMembers(row)).slice(0, -1);
-  return `${head},"content_type":${JSON.stringify(contentType)},"value":${text}}`;
+  return `${head},"content_type":${JSON.stringify(contentType)},"value":${bytes.toString()}}`;
 }
 
 function headMembers({ key, revision, expiresAtMs, lease }: Row): JsonRow {

@@ -56,9 +56,10 @@ const INTEGER = /^(?:0|-?[1-9]\d*)$/;
 /** Shows from the cells of CSV that its keys are distinct, which saves the pass of {@link refuseRepeatedKeys} over the file. */
 export class KeyCells {
   readonly #fields: readonly string[];
-  readonly #seen = new SeenKeys();
   readonly #areIntegers: boolean[];
-  #hasRepetition = false;
+  /** One for each record. A collision only costs that pass, so they need not be cryptographic. */
+  #hashes = new Float64Array(1024);
+  #count = 0;
 
   constructor(fields: readonly string[]) {
     this.#fields = fields;
@@ -67,8 +68,10 @@ export class KeyCells {
 
   /** @param texts of one record, for each field */
   readonly add = (texts: readonly string[]): void => {
-    this.#hasRepetition ||= this.#seen.add(JSON.stringify(texts), 1) !== 0;
-    for (const [i, text] of texts.entries()) this.#areIntegers[i] &&= INTEGER.test(text);
+    if (this.#count === this.#hashes.length)
+      this.#hashes = new Float64Array(this.#hashes.buffer.transfer(2 * this.#hashes.byteLength));
+    this.#hashes[this.#count++] = hashText(texts.join('\0'));
+    for (let i = 0; i < texts.length; i++) this.#areIntegers[i] &&= INTEGER.test(texts[i]);
   };
 
   /** False if in doubt: different cells can give one key, as `+1` and `1` do, and a field with a dot can be a path. */
@@ -77,8 +80,21 @@ export class KeyCells {
       const type = columns.find(({ name }) => name === field)?.type;
       return !field.includes('.') && (type === 'string' || (type === 'number' && this.#areIntegers[i]));
     };
-    return !this.#hasRepetition && this.#fields.every(isUnchanged);
+    const hashes = this.#hashes.subarray(0, this.#count).sort();
+    return this.#fields.every(isUnchanged) && hashes.every((one, i) => i === 0 || one !== hashes[i - 1]);
   }
+}
+
+/** 53 bits, from two multiplicative hashes. */
+function hashText(text: string): number {
+  let [high, low] = [0, text.length];
+  for (let i = 0; i < text.length; i++) {
+    high = Math.imul(high ^ text.charCodeAt(i), 0x9e3779b1);
+    high ^= high >>> 15;
+    low = Math.imul(low ^ high, 0x5f356495);
+    low ^= low >>> 13;
+  }
+  return (high >>> 11) * 2 ** 32 + (low >>> 0);
 }
 
 /** A record with the key of an earlier one. */

@@ -6,11 +6,12 @@ import {
   readJsonRecords,
   type Unreadable,
 } from '@holdfast/import';
+import { decodeUtf8 } from '@holdfast/io';
 import { parseVerbatimJson } from '@holdfast/json';
 import type { Entry, Row } from '../store/store.ts';
 import { UsageError } from '../usage-error.ts';
 import type { Numbered } from './import-rows.ts';
-import { toEntry, type JsonRow, formatJsonRow, decodeBase64, decodeText, RowError } from './json-row.ts';
+import { toEntry, type JsonRow, formatJsonRow, decodeBase64, RowError } from './json-row.ts';
 
 /** `key` and `value` are text unless `encoding` is `base64`. The default content type is plain text. */
 const CSV_COLUMNS = ['key', 'value', 'content_type', 'encoding', 'expires_at'] as const;
@@ -36,9 +37,9 @@ export function createRowCsvWriter(isRaw: boolean): CsvWriter {
 /** Formats a row with its line end: as JSON, or with a writer as CSV. @param exact encode all values as base64. */
 export function formatLine(row: Row, exact: boolean, csv?: CsvWriter): string {
   if (csv === undefined) return `${formatJsonRow(row, exact)}\n`;
-  const key = decodeText(row.key);
+  const key = decodeUtf8(row.key);
   // An import takes text without a content type for plain text.
-  const value = exact || row.contentType === '' ? undefined : decodeText(row.bytes);
+  const value = exact || row.contentType === '' ? undefined : decodeUtf8(row.bytes);
   const cells =
     key === undefined || value === undefined
       ? [row.key.toString('base64'), row.bytes.toString('base64'), row.contentType, 'base64']
@@ -91,12 +92,18 @@ function parseObject(text: string): JsonRow {
 }
 
 async function* readCsv(input: AsyncIterable<string>, dialect: CsvDialect) {
-  const columns = (names: string[]): string[] => {
-    checkNames(names, CSV_COLUMNS, 'the column');
-    return names;
-  };
-  for await (const { record, line } of parseCsv<CsvRow>(input, dialect, { columns })) {
-    yield { entry: atLine(line, entryOfCsv, record), line };
+  let names: readonly string[] | undefined;
+  for await (const { cells, line } of parseCsv(input, dialect)) {
+    if (cells.length === 1 && cells[0].text === '' && !cells[0].isQuoted) continue;
+    const texts = cells.map(({ text }) => text);
+    if (names === undefined) checkNames((names = texts), CSV_COLUMNS, 'the column');
+    else if (texts.length !== names.length)
+      throw new UsageError(`line ${line} has ${texts.length} fields, and the header has ${names.length}`);
+    else
+      yield {
+        entry: atLine(line, entryOfCsv, Object.fromEntries(names.map((name, i) => [name, texts[i]]))),
+        line,
+      };
   }
 }
 

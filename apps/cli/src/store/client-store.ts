@@ -21,6 +21,7 @@ import { EMPTY_BYTES } from '@holdfast/io';
 import { toClusterError, isOfConnection } from '../client-error.ts';
 import { type ConnectionOptions, connectTo, currentToken, isGateway, resolveTarget } from '../connection.ts';
 import {
+  asBuffer,
   type Change,
   type Entry,
   type PutOptions,
@@ -172,7 +173,7 @@ export class ClientStore implements AsyncDisposable {
       const { keyBytes, value = EMPTY_BYTES, contentType, expiresAtMs, lease } = row;
       yield {
         key: copy(keyBytes),
-        bytes: copy(value),
+        bytes: asBuffer(value),
         contentType,
         revision: row.revision,
         expiresAtMs,

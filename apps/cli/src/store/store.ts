@@ -97,3 +97,8 @@ export function toTtlMs({ expiresAtMs }: Entry): number | 'never' | undefined {
 export function hasExpired({ expiresAtMs = Number.POSITIVE_INFINITY }: Entry): boolean {
   return expiresAtMs <= Date.now();
 }
+
+/** A view of the same memory. */
+export function asBuffer({ buffer, byteOffset, length }: Uint8Array): Buffer {
+  return Buffer.from(buffer, byteOffset, length);
+}

@@ -1,11 +1,12 @@
 /** The text of the files that users hand over. A byte order mark or an option selects the encoding, and no byte is replaced. */
 import { concatBytes } from './bytes.ts';
+import { decodeUtf8 } from './text.ts';
 
 interface Decoder {
   readonly encoding: string;
   decode(bytes: Uint8Array, options: { stream: boolean }): string;
 }
-declare const TextDecoder: { new (label: string, options: { fatal: boolean }): Decoder };
+declare const TextDecoder: { new (label: string, options: { fatal: boolean; ignoreBOM: boolean }): Decoder };
 
 interface EncodingOptions {
   /** A label of the WHATWG Encoding Standard, such as `windows-1252`. A byte order mark overrides it. Default: UTF-8. */
@@ -52,32 +53,41 @@ class FileDecoder {
   readonly #name: string;
   readonly #advice: string;
   #line = 1;
+  /** The text is UTF-8, and the decoders hold no part of a character and expect no byte order mark. */
+  #isBetweenCharacters: boolean;
 
   constructor(head: Uint8Array, name: string, options: EncodingOptions | undefined) {
-    const label = readByteOrderMark(head) ?? options?.encoding ?? 'utf-8';
+    const marked = readByteOrderMark(head);
+    const settings = { fatal: true, ignoreBOM: marked === undefined };
+    const label = marked ?? options?.encoding ?? 'utf-8';
     const advice =
       options === undefined
         ? 'save the file as UTF-8'
         : 'name the encoding of the file, such as --encoding windows-1252 or --encoding utf-16le';
     try {
-      this.#decoder = new TextDecoder(label, { fatal: true });
+      this.#decoder = new TextDecoder(label, settings);
     } catch {
       throw new EncodingError(`the encoding ${JSON.stringify(label)} is unknown; ${advice}`);
     }
-    this.#follower = new TextDecoder(label, { fatal: true });
+    this.#follower = new TextDecoder(label, settings);
+    this.#isBetweenCharacters = marked === undefined && this.#decoder.encoding === 'utf-8';
     this.#name = name;
     this.#advice = advice;
   }
 
   *decode(bytes: Uint8Array, isLast: boolean): Generator<string> {
-    const whole = attempt(this.#decoder, bytes, isLast);
+    // Whole characters of UTF-8 leave the decoders as they are. Decoding them directly is faster, and gives one byte for each of ASCII.
+    const direct = this.#isBetweenCharacters && !isLast ? decodeUtf8(bytes) : undefined;
+    const whole = direct ?? attempt(this.#decoder, bytes, isLast);
+    if (bytes.length > 0)
+      this.#isBetweenCharacters = this.#decoder.encoding === 'utf-8' && bytes[bytes.length - 1] < 0x80;
     const text = whole ?? this.#decodeValidStart(bytes);
     // UTF-16 without its mark can be valid UTF-8, in which no name would be recognized.
     if (this.#line === 1 && /^[^\n]*\0/.test(text)) this.#fail('has a zero byte');
     for (let at = text.indexOf('\n'); at >= 0; at = text.indexOf('\n', at + 1)) this.#line++;
     if (text !== '') yield text;
     if (whole === undefined) this.#fail(`is not valid ${this.#decoder.encoding.toUpperCase()}`);
-    if (!isLast) attempt(this.#follower, bytes, false);
+    if (!isLast && direct === undefined) attempt(this.#follower, bytes, false);
   }
 
   #decodeValidStart(bytes: Uint8Array): string {

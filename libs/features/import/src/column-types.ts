@@ -121,6 +121,7 @@ export class ColumnInference {
   #majority = 0;
   #hasBooleans = true;
   #hasValue = false;
+  #hasInteger = false;
   #hasQuotes = false;
   #hasSpaces = false;
   #hasAmbiguousPoint = false;
@@ -131,6 +132,11 @@ export class ColumnInference {
 
   /** @param cell not null */
   add(cell: Cell, line = 0): void {
+    if (!cell.isQuoted && this.#majority !== -Infinity && INTEGER.test(cell.text)) {
+      // Only the first integer can rule out a type.
+      if (this.#hasInteger) return void this.#majority++;
+      this.#hasInteger = true;
+    }
     if (this.#types.length > 1) {
       this.#hasStructure ||= cell.text.startsWith('{') || cell.text.startsWith('[');
       this.#hasArraySyntax ||= ARRAY_SYNTAX.test(cell.text);
@@ -193,6 +199,7 @@ function getElementType(type: ColumnType): ColumnType {
 
 /** The digits are kept, however many there are. */
 function toNumber(text: string): string | undefined {
+  if (INTEGER.test(text)) return text;
   const parts = ANY_NUMBER.exec(text);
   if (parts === null) return undefined;
   const [, sign = '', whole, fraction = '', exponent = ''] = parts;

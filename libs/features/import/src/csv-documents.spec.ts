@@ -102,5 +102,5 @@ it('names the remedy for a formula and for a comma in a number', async () => {
     needsDecimal: true,
   } as const;
   const records = readCsvRecords(Readable.from(['a\n"1,234"']), [column], {});
-  expect((await records.next()).value).toHaveProperty('reason', expect.stringContaining('--decimal'));
+  expect((await Array.fromAsync(records))[0]).toHaveProperty('reason', expect.stringContaining('--decimal'));
 });

@@ -1,6 +1,7 @@
 /** CSV whose records are documents. Each column has one type. */
 import { quoteForShell } from '@holdfast/io';
 import { JsonType, type Schema } from '@holdfast/schema';
+import { type Blocks, mapRecords } from './blocks.ts';
 import {
   type Cell,
   COLUMN_TYPES,
@@ -95,7 +96,7 @@ export async function inferColumns(
   let [inferences, keyColumns]: [readonly ColumnInference[], readonly number[]] = [[], []];
   let [headerLine, fitting, misfits, firstMisfit] = [0, 0, 0, ''];
   const firstLines: number[] = [];
-  for await (const { record: cells, line, delimiter } of readCells(input, options)) {
+  const add = ({ cells, line, delimiter }: CsvRecord): void => {
     if (names === undefined) {
       [names, headerLine] = [checkHeader(cells, options), line];
       inferences = names.map(() => new ColumnInference());
@@ -106,14 +107,16 @@ export async function inferColumns(
       if (!cells.every(isBlank)) fitting++;
       if (firstLines.length < 2) firstLines.push(cells.some(({ text }) => /[\r\n]/.test(text)) ? 0 : line);
       options.onKeyCells?.(keyColumns.map((i) => cells[i].text));
-      for (const [i, cell] of cells.entries()) {
+      for (let i = 0; i < cells.length; i++) {
+        const cell = cells[i];
         if (isNull(cell, 'string', options)) continue;
         // A decimal separator that is also the delimiter requires the quotes.
         const needsQuotes = delimiter === options.decimal && cell.text.includes(delimiter);
         inferences[i].add(needsQuotes ? { ...cell, isQuoted: false } : cell, line);
       }
     }
-  }
+  };
+  for await (const records of readCells(input, options).blocks) records.forEach(add);
   if (misfits > fitting)
     throw new InputError(
       `${firstMisfit}. The header is ${JSON.stringify(names)} in line ${headerLine}. ${HEADER_ADVICE}`,
@@ -143,18 +146,21 @@ function findMisfit(cells: readonly Cell[], names: readonly string[]): string | 
 }
 
 /** The JSON of each record, or why it has none. @param columns from {@link chooseColumns} for the same input */
-export async function* readCsvRecords(
+export function readCsvRecords(
   input: AsyncIterable<string>,
   columns: readonly Column[],
   options: CsvOptions,
-): AsyncGenerator<JsonRecord | Unreadable> {
+): AsyncIterable<JsonRecord | Unreadable> {
   const prefixes = columns.map(({ name }) => `${JSON.stringify(name)}:`);
   const names = columns.map(({ name }) => name);
-  const toRecord = (cells: readonly Cell[], line: number): JsonRecord | Unreadable => {
+  const keyPositions = names.map((name) => options.key?.indexOf(name) ?? -1);
+  const toRecord = ({ cells, line }: CsvRecord): JsonRecord | Unreadable => {
     const misfit = findMisfit(cells, names);
     if (misfit !== undefined) return { line, reason: misfit };
-    const members: string[] = [];
-    for (const [i, { name, type, decimal, keepsNull }] of columns.entries()) {
+    let members = '';
+    const keyFields: string[] = [];
+    for (let i = 0; i < columns.length; i++) {
+      const { name, type, decimal, keepsNull } = columns[i];
       const { text, isQuoted } = cells[i];
       if (name === '' && text === '' && (!isQuoted || i > 0)) continue;
       const isMissing = isNull(cells[i], type, options);
@@ -168,34 +174,24 @@ export async function* readCsvRecords(
         else if (MISSING_WORD.test(text)) reason += `: add --null ${quoteForShell(text)}`;
         return { line, reason };
       }
-      if (keepsNull || !isMissing) members.push(prefixes[i] + json);
+      if (isMissing && !keepsNull) continue;
+      members += (members === '' ? '' : ',') + prefixes[i] + json;
+      if (keyPositions[i] >= 0) keyFields[keyPositions[i]] = json;
     }
-    return { line, text: `{${members.join()}}` };
+    return { line, text: `{${members}}`, keyFields };
   };
-  let isHeader = true;
-  for await (const { record, line } of readCells(input, options)) {
-    if (!isHeader) yield toRecord(record, line);
-    isHeader = false;
-  }
+  let count = 0;
+  return mapRecords(readCells(input, options), (record) => (count++ === 0 ? undefined : toRecord(record)));
 }
 
 /** The header and the records that are not blank. With one column, an empty line is a record: that is how `COPY` writes its null. */
-async function* readCells(
-  input: AsyncIterable<string>,
-  dialect: CsvDialect,
-): AsyncGenerator<CsvRecord<readonly Cell[]>> {
-  const records = parseCsv<readonly Cell[]>(input, dialect, {
-    relax_column_count: true,
-    skip_empty_lines: false,
-    cast: (text, isQuoted): Cell => ({ text, isQuoted }),
-  });
+function readCells(input: AsyncIterable<string>, dialect: CsvDialect): Blocks<CsvRecord> {
   let columns: number | undefined;
-  for await (const found of records) {
-    const { record } = found;
-    if (columns !== 1 && record.every(isBlank)) continue;
-    columns ??= record.length;
-    yield found;
-  }
+  return mapRecords(parseCsv(input, dialect), (record) => {
+    if (columns !== 1 && record.cells.every(isBlank)) return undefined;
+    columns ??= record.cells.length;
+    return record;
+  });
 }
 
 function isBlank({ text, isQuoted }: Cell): boolean {

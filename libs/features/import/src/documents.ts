@@ -1,6 +1,7 @@
 /** Files of plain documents, in which fields have the key. */
 import { briefUtf8, quoteForShell, utf8 } from '@holdfast/io';
 import { findJsonProblem } from '@holdfast/json';
+import { mapRecords } from './blocks.ts';
 import type { Unreadable } from './input.ts';
 import { type JsonRecord, listMembers } from './json-records.ts';
 
@@ -21,34 +22,32 @@ export interface KeyedDocument extends JsonRecord {
 }
 
 /** The documents of records as they are written there, with their keys, and the records that are none. */
-export async function* toDocuments(
+export function toDocuments(
   records: AsyncIterable<JsonRecord | Unreadable>,
   rule: KeyRule,
-): AsyncGenerator<KeyedDocument | Unreadable> {
+): AsyncIterable<KeyedDocument | Unreadable> {
   const isResult = 'fields' in rule && rule.fields.join() === '_key';
   let count = 0;
-  for await (const record of records) {
+  return mapRecords(records, (record): KeyedDocument | Unreadable => {
     count++;
-    if ('reason' in record) {
-      yield record;
-      continue;
-    }
-    const [{ line }, text] = [record, record.text.trim()];
+    if ('reason' in record) return record;
+    const { line } = record;
+    const text = record.text.trim();
     const bytes = briefUtf8(text);
     const problem = findJsonProblem(bytes);
     if (problem !== undefined) {
-      yield {
+      return {
         line,
         reason: `it is not valid JSON: ${problem}${count === 1 && !text.startsWith('{') ? '; for CSV, add --format csv' : ''}`,
       };
-      continue;
     }
     const key =
-      'prefix' in rule ? rule.prefix + count.toString(16).padStart(12, '0') : composeKey(text, rule.fields);
-    if (typeof key !== 'string') yield { line, ...key };
-    else if (isResult) yield toStored(line, key, text);
-    else yield { line, key, text, bytes };
-  }
+      'prefix' in rule
+        ? rule.prefix + count.toString(16).padStart(12, '0')
+        : composeKey(text, rule.fields, record.keyFields);
+    if (typeof key !== 'string') return { line, ...key };
+    return isResult ? toStored(line, key, text) : { line, key, text, bytes };
+  });
 }
 
 /** As in `INSERT`, the column `_key` is not a member, and `_value` is the whole value. */
@@ -62,10 +61,14 @@ function toStored(line: number, key: string, row: string): KeyedDocument {
 }
 
 /** Several fields are joined by slashes. Their own slashes are escaped as in a URL, so that different values give different keys. */
-function composeKey(json: string, fields: readonly string[]): string | Pick<Unreadable, 'reason'> {
+function composeKey(
+  json: string,
+  fields: readonly string[],
+  known: JsonRecord['keyFields'],
+): string | Pick<Unreadable, 'reason'> {
   const parts: string[] = [];
   for (const field of fields) {
-    const value = findField(json, field);
+    const value = known?.at(parts.length) ?? findField(json, field);
     const part = toKey(value);
     if (part === undefined || (part === '' && fields.length === 1))
       return { reason: `it has no key: ${describeKeyProblem(field, value)}` };
@@ -96,7 +99,7 @@ export function findField(json: string, field: string): string | undefined {
 
 /** A string, or the digits of a number. */
 export function toKey(json = ''): string | undefined {
-  if (json.startsWith('"')) return JSON.parse(json) as string;
+  if (json.startsWith('"')) return json.includes('\\') ? (JSON.parse(json) as string) : json.slice(1, -1);
   return /^[-\d]/.test(json) ? json : undefined;
 }
 

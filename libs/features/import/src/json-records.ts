@@ -7,6 +7,8 @@ export interface JsonRecord {
   readonly text: string;
   /** Where it begins, from 1. */
   readonly line: number;
+  /** The JSON of the members that have its key, in their order, as far as its reader has them at hand. */
+  readonly keyFields?: readonly (string | undefined)[];
 }
 
 /** Longest line of NDJSON or element of an array in an imported file, in characters. A longer one is skipped. */

@@ -1,8 +1,7 @@
 import { equalJitterMs, Prng } from '@holdfast/io';
+import { readBlocks } from './blocks.ts';
 import type { Unreadable } from './input.ts';
 
-/** The most rows that an import writes in one batch. */
-export const IMPORT_BATCH_ROWS_MAX = 500;
 /** The most attempts for a row while no row of the import is written. */
 const ATTEMPTS_MAX = 8;
 const RETRY_MS = { base: 100, cap: 2000 };
@@ -40,6 +39,7 @@ export interface WriteRowsOptions<Row> {
   readonly keyOf: (row: Row) => string;
   /** The bytes that a row adds to a batch. */
   readonly sizeOf: (row: Row) => number;
+  readonly batchRowsMax: number;
   /** A larger row is sent by itself. */
   readonly batchBytesMax: number;
   /** The most batches in flight. With 1, the input is read only between batches. */
@@ -127,6 +127,7 @@ class BatchWriter<Row extends SourceRow> {
     const {
       keyOf,
       sizeOf,
+      batchRowsMax,
       batchBytesMax,
       mayReorder,
       skip = 0,
@@ -134,7 +135,7 @@ class BatchWriter<Row extends SourceRow> {
       stopped,
     } = this.#options;
     // Four batches per second keep a limited rate even.
-    const rowsMax = Math.max(1, Math.min(IMPORT_BATCH_ROWS_MAX, Math.ceil(rowsPerSecond / 4)));
+    const rowsMax = Math.max(1, Math.min(batchRowsMax, Math.ceil(rowsPerSecond / 4)));
     let chunk = new Chunk<Row>();
     const flush = async (): Promise<void> => {
       if (chunk.length > 0) await this.#send(chunk);
@@ -142,18 +143,21 @@ class BatchWriter<Row extends SourceRow> {
     };
     let number = 0;
     try {
-      for await (const row of rows) {
-        if (++number <= skip) continue;
-        if (stopped?.() === true) break;
-        if (chunk.length >= rowsMax) await flush();
-        if ('reason' in row) {
-          chunk.addUnreadable(row);
-          continue;
+      reading: for await (const block of readBlocks(rows)) {
+        for (const row of block) {
+          if (++number <= skip) continue;
+          if (stopped?.() === true) break reading;
+          if (chunk.length >= rowsMax) await flush();
+          if ('reason' in row) {
+            chunk.addUnreadable(row);
+            continue;
+          }
+          const key = keyOf(row);
+          const size = sizeOf(row);
+          const isFull = chunk.bytes > 0 && chunk.bytes + size > batchBytesMax;
+          if (isFull || (!mayReorder && chunk.batches[0].has(key))) await flush();
+          chunk.add(key, Object.assign(row, { number }), size);
         }
-        const [key, size] = [keyOf(row), sizeOf(row)];
-        const isFull = chunk.bytes > 0 && chunk.bytes + size > batchBytesMax;
-        if (isFull || (!mayReorder && chunk.batches[0].has(key))) await flush();
-        chunk.add(key, { ...row, number }, size);
       }
       await flush();
       while (this.#inFlight.length > 0) await this.#settleOldest();

@@ -11,6 +11,7 @@ import { isStrong } from '../keyspaces/keyspaces.ts';
 
 /** The admin app forwards bodies of up to 2 MiB, which leaves room for the keys. A document has at most this size too. */
 const BATCH_BYTES = 1024 * 1024;
+const BATCH_ROWS = 500;
 /** Of one request whose response is lost. */
 const SENDS = 3;
 const EXISTS = 'HF_PRECONDITION_FAILED';
@@ -48,6 +49,7 @@ export async function writeDocuments(
     write,
     keyOf: ({ key }) => key,
     sizeOf,
+    batchRowsMax: BATCH_ROWS,
     batchBytesMax: BATCH_BYTES,
     concurrency: 1,
     // A request for each repeated key would exceed the rate that the admin app allows.

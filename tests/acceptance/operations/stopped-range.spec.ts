@@ -9,7 +9,7 @@ const RUNBOOK = readFileSync(join(ROOT, 'docs/operations/runbooks/replica-stoppe
 const [DIAGNOSIS, SKIP] = Array.from(RUNBOOK.matchAll(/```sh\s+holdfast (.+)/g), ([, line]) => line);
 
 /** In the state machine, where every version of a key is added to the batch of its command. */
-const WRITE = /this\.entries\.changed\(\w+, (\w+), \w+\);/;
+const WRITE = /this\.entries\.changed\(\w+, (\w+), [\w, ]+\);/;
 const PLANTED = `$& if ($1 !== undefined && Buffer.from($1).includes('poison')) throw new Error('planted');`;
 
 /** A copy of the bundles with the bug. It is beside them, so that it finds the same packages. */

@@ -670,3 +670,16 @@ tests:
             exp_annotations:
               summary: The clock of gateway-1 has an offset of 660 s from the time of the cluster.
               runbook_url: docs/operations/runbooks/gateway-clock-wrong.md
+  # A restore drill has failed, during an upgrade.
+  - interval: 1m
+    input_series:
+      - { series: 'holdfast_health_findings{kind="drill-failed", level="warning"}', values: 1x20 }
+      - { series: 'holdfast_health_findings{kind="mixed-versions", level="note"}', values: 1x20 }
+    alert_rule_test:
+      - eval_time: 16m
+        alertname: HoldfastUnhealthy
+        exp_alerts:
+          - exp_labels: { severity: warning, kind: drill-failed }
+            exp_annotations:
+              summary: The health check reports drill-failed.
+              runbook_url: docs/operations/runbooks/unhealthy.md

@@ -327,6 +327,14 @@ groups:
         annotations:
           summary: Most requests to the webhook of the queue {{ $labels.queue }} in {{ $labels.keyspace }} fail.
           runbook_url: docs/operations/runbooks/webhook-failing.md
+      - alert: HoldfastUnhealthy
+        # The verdict of the console and of `holdfast doctor`. Most other rules need no admin app, and fire sooner.
+        expr: max by (cluster, kind) (holdfast_health_findings{level!="note"}) > 0
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: The health check reports {{ $labels.kind }}.
+          runbook_url: docs/operations/runbooks/unhealthy.md
       - alert: HoldfastUnexpectedExceptions
         expr: |
           sum by (cluster, instance) (increase(holdfast_node_exceptions_total[10m])) > 0

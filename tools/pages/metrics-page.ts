@@ -4,6 +4,7 @@ import { TLS_METRICS } from '@holdfast/service';
 import { type MetricDescription, PROCESS_METRICS, TRACE_METRICS } from '@holdfast/telemetry';
 import { BACKUP_LOG_METRICS } from '../../apps/admin/src/backups/backup-log.ts';
 import { BACKUP_METRICS } from '../../apps/admin/src/backups/backup-metrics.ts';
+import { HEALTH_METRICS } from '../../apps/admin/src/health/health-metrics.ts';
 import { JOB_METRICS } from '../../apps/admin/src/jobs/job-metrics.ts';
 import { ENCRYPTION_METRICS } from '../../apps/data-node/src/metrics/encryption-metrics.ts';
 import { PRODUCER_METRICS } from '../../apps/data-node/src/metrics/producer-metrics.ts';
@@ -51,6 +52,7 @@ export const METRIC_SECTIONS: readonly Section[] = [
   { title: 'Storage engine', processes: 'data node', metrics: ENGINE_METRICS },
   { title: 'Encryption at rest', processes: 'data node', metrics: ENCRYPTION_METRICS },
   { title: 'Producers', processes: 'data node', metrics: PRODUCER_METRICS },
+  { title: 'Health', processes: 'admin', metrics: HEALTH_METRICS },
   { title: 'Jobs', processes: 'admin', metrics: JOB_METRICS },
   { title: 'Backups', processes: 'admin', metrics: [...BACKUP_METRICS, ...BACKUP_LOG_METRICS] },
   { title: 'Traces', processes: 'gateway, data node', metrics: TRACE_METRICS },

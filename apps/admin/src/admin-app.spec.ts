@@ -13,6 +13,10 @@ import type { Jobs } from './jobs/jobs.ts';
 import type { ScheduledJobs } from './jobs/scheduled-jobs.ts';
 import { adminDocument } from './openapi/admin-document.ts';
 import request from 'supertest';
+import { SyntheticCluster } from '../testing/synthetic-cluster.ts';
+import { Collector } from './dashboard/collector.ts';
+import { Dashboard } from './dashboard/dashboard.ts';
+import { GatewayConnections } from './dashboard/gateway-connections.ts';
 
 const rootKey = 'the-root-key-of-a-test-with-many-characters';
 const log = createLogger({ app: 'admin', level: 'silent' });
@@ -31,7 +35,13 @@ beforeAll(async () => {
     backups: {} as Backups,
     ledger: {} as BackupLedger,
   };
-  app = await createAdminApp({ nodes: { list: [] }, access: access(), metrics: [], work, log });
+  const dashboard = new Dashboard({
+    collector: new Collector(new SyntheticCluster(1, 1)),
+    gateways: [],
+    connections: new GatewayConnections(),
+    webDirectory: import.meta.dirname,
+  });
+  app = await createAdminApp({ nodes: { list: [] }, access: access(), metrics: [], work, dashboard, log });
   await app.listen(0, '127.0.0.1');
   http = request(await app.getUrl());
 });

@@ -16,7 +16,7 @@ import { z } from 'zod';
 import { ADMIN_REQUESTS_PER_SECOND_MAX } from './access/caller-limits.ts';
 import { backupKeySetting, backupPlaceSetting } from './backups/backup-place.ts';
 import { queueUrlSetting } from './jobs/queue/open-queue.ts';
-import { BACKLOG_WARNING_MS_DEFAULT } from './dashboard/backlog-findings.ts';
+import { BACKLOG_WARNING_MS_DEFAULT } from './health/backlog-findings.ts';
 import { checkOidcSettings, oidcSettings } from './sign-in/oidc-settings.ts';
 
 const httpUrl = z.string().regex(/^https?:\/\/[^/?#\s]+$/, 'http://host:port');

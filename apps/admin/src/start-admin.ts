@@ -17,6 +17,7 @@ import { Backups } from './backups/backups.ts';
 import { MemberTargets } from './cluster/node-targets.ts';
 import { openDashboard } from './dashboard/open-dashboard.ts';
 import { QueueMonitor } from './dashboard/queue-monitor.ts';
+import { BackupMonitor } from './health/backup-monitor.ts';
 import { JobMetrics } from './jobs/job-metrics.ts';
 import { Jobs } from './jobs/jobs.ts';
 import { indexKinds } from './jobs/kinds/index-kinds.ts';
@@ -106,6 +107,13 @@ export async function startAdmin(
     // Without either, gateways hide the names of webhooks.
     metricsToken: () => metricsTokens.current?.[0] ?? settings.rootKey?.[0],
     queues: new QueueMonitor(client, () => clock.monotonicMs()),
+    backups: new BackupMonitor({
+      ledger,
+      backups: settings.backupTo === undefined ? undefined : backups,
+      log: backupLogs.at(0),
+      schedules,
+      monotonicMs: () => clock.monotonicMs(),
+    }),
     log,
   });
   const https = new Https(settings, log);
@@ -119,6 +127,7 @@ export async function startAdmin(
     metrics: [
       auditor,
       jobMetrics,
+      dashboard.options.collector,
       new BackupMetrics(ledger, clock),
       ...backupLogs,
       ...cluster.metrics,

@@ -47,7 +47,7 @@ it('a cluster serves its other ranges while one has stopped, and the runbook res
     until('the doctor names the entry', WAIT_MS_MAX, async () => {
       const { code, out } = await holdfast(DIAGNOSIS);
       const found = [
-        ...out.matchAll(/^BAD +range (\d+) has stopped at entry (\d+) on node \d \(planted\)$/gm),
+        ...out.matchAll(/^BAD +Range (\d+) has stopped at entry (\d+) on node \d \(planted\)\. /gm),
       ];
       return code === 1 && found.length === nodes.length && { range: found[0][1], entry: found[0][2] };
     });

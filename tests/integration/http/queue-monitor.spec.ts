@@ -19,7 +19,7 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 
 async function stepAfter(ms: number) {
   nowMs += ms;
-  await monitor.step();
+  await monitor.step({ intervalMs: 5000 });
   return monitor.survey.queues.map(({ keyspace, figures }) => ({ keyspace: keyspace.name, ...figures }));
 }
 
@@ -63,7 +63,7 @@ it('forgets a deleted keyspace, and has no negative rate for a queue that was cr
 it('shows nothing outdated after a pause, and measures many queues in bounded steps', async () => {
   await Promise.all(Array.from({ length: 119 }, (_, i) => enqueue('shop', `q${i}`)));
   nowMs += 60_001;
-  expect(monitor.survey).toEqual({ queues: [], isComplete: false });
+  expect(monitor.survey).toEqual({ queues: [], troubled: [], isComplete: false });
   const progress = [];
   for (let i = 0; i < 3; i++) progress.push([(await stepAfter(1000)).length, monitor.survey.isComplete]);
   expect(progress).toEqual([

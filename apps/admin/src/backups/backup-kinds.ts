@@ -11,7 +11,7 @@ import {
   type VerifiedBackup,
   verifyBackup,
 } from '@holdfast/backup';
-import { type Clock, parseAgoMs } from '@holdfast/io';
+import { asError, type Clock, parseAgoMs } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import { HoldfastError, KEY_BYTES_MAX, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
@@ -217,7 +217,23 @@ export function backupKinds({ backups, ledger, clock, log }: BackupKindsParts): 
       return { versions: await sound(listKeyVersions(await backups.world(), { ...task, ...parameters })) };
     },
   };
-  return [create, verify, drill, restore, history].map((kind: BackupKind<object>) => toJobKind(kind, log));
+  const recordingFailures = <P>(name: 'backup' | 'backup-drill', kind: BackupKind<P>): BackupKind<P> => ({
+    ...kind,
+    run: (context, task) =>
+      kind.run(context, task).catch(async (error: unknown) => {
+        // The job reports its own error, also if the cluster cannot store this one.
+        if (!context.signal.aborted)
+          await ledger.failed(name, asError(error).message, clock.wallMs()).catch(() => undefined);
+        throw error;
+      }),
+  });
+  return [
+    recordingFailures('backup', create),
+    verify,
+    recordingFailures('backup-drill', drill),
+    restore,
+    history,
+  ].map((kind: BackupKind<object>) => toJobKind(kind, log));
 }
 
 interface BackupKind<P> extends Omit<JobKind<P>, 'run'> {

@@ -5,6 +5,9 @@ import { z } from 'zod';
 const MADE = 'backup-state/made';
 const WATCHED = 'backup-state/watched';
 const PROVEN = 'backup-state/proven';
+/** Followed by the kind of a job. */
+const FAILED = 'backup-state/failed/';
+const MESSAGE_CHARS_MAX = 1000;
 
 const madeSchema = z.object({
   backup: z.string(),
@@ -30,7 +33,15 @@ const provenSchema = z.object({
 });
 export type ProvenBackup = z.output<typeof provenSchema>;
 
-/** Stores the last backup, and the last one that was restored successfully, as records of the cluster. */
+const failureSchema = z.object({
+  identity: z.string().optional(),
+  failedAtMs: z.number(),
+  message: z.string(),
+});
+type Failure = z.output<typeof failureSchema>;
+type FailingKind = 'backup' | 'backup-drill';
+
+/** Stores the last backup, the last one that was restored successfully, and later failures of either. These records outlast those of jobs. */
 export class BackupLedger {
   readonly #records: SystemRecords;
   readonly #readIdentity: () => Promise<string | undefined>;
@@ -42,13 +53,32 @@ export class BackupLedger {
 
   async made({ id, identity, createdAtMs, rows, storedBytes }: BackupInfo): Promise<void> {
     const made: MadeBackup = { backup: id, identity, createdAtMs, rows, storedBytes };
-    await this.#records.put(MADE, made);
+    await this.#succeeded('backup', MADE, made);
   }
 
   async proven({ backup, rows, bytes, restoreMs = 0 }: VerifiedBackup, provenAtMs: number): Promise<void> {
     const { id, identity, createdAtMs } = backup;
     const proven: ProvenBackup = { backup: id, identity, createdAtMs, provenAtMs, rows, bytes, restoreMs };
-    await this.#records.put(PROVEN, proven);
+    await this.#succeeded('backup-drill', PROVEN, proven);
+  }
+
+  async failed(kind: FailingKind, message: string, failedAtMs: number): Promise<void> {
+    const identity = await this.#readIdentity();
+    const failure: Failure = { identity, failedAtMs, message: message.slice(0, MESSAGE_CHARS_MAX) };
+    await this.#records.put(FAILED + kind, failure);
+  }
+
+  /** For each kind whose last job has failed. A backup contains the failure before it, which does not count where it is restored. */
+  async readFailures(): Promise<Readonly<Record<FailingKind, Failure | undefined>>> {
+    const read = async (kind: FailingKind): Promise<Failure | undefined> => {
+      const failure = failureSchema.safeParse((await this.#records.get(FAILED + kind))?.json).data;
+      return failure !== undefined && failure.identity === (await this.#readIdentity()) ? failure : undefined;
+    };
+    return { backup: await read('backup'), 'backup-drill': await read('backup-drill') };
+  }
+
+  async #succeeded(kind: FailingKind, key: string, json: object): Promise<void> {
+    await this.#records.change({ checks: [], steps: [{ key, json }, { key: FAILED + kind }] });
   }
 
   /** When an admin app first found the cluster without a backup, in milliseconds since 1970. Restarts do not reset it. */

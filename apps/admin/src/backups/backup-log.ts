@@ -42,8 +42,12 @@ export class BackupLog implements MetricSource {
     this.#task.startNow();
   }
 
+  get lagMs(): number {
+    return Math.max(0, this.#parts.clock.wallMs() - this.#shippedMs);
+  }
+
   addTo(metrics: MetricsText): void {
-    metrics.add(BACKUP_LOG_METRICS, { lagMs: Math.max(0, this.#parts.clock.wallMs() - this.#shippedMs) });
+    metrics.add(BACKUP_LOG_METRICS, this);
   }
 
   async close(): Promise<void> {

@@ -10,6 +10,9 @@ function memoryRecords(): SystemRecords {
   return {
     get: async (key: string) => stored.get(key),
     put: async (key: string, json: unknown) => stored.set(key, { json }),
+    async change({ steps }) {
+      for (const { key, json } of steps) stored.set(key, { json });
+    },
   } as unknown as SystemRecords;
 }
 

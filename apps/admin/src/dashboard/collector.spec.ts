@@ -1,3 +1,4 @@
+import { scrape } from '@holdfast/telemetry';
 import { beforeEach, expect, it } from 'vitest';
 import { SyntheticCluster } from '../../testing/synthetic-cluster.ts';
 import { Collector, type PollResult } from './collector.ts';
@@ -31,14 +32,19 @@ it('reads less often while no page is open, and leaves no gap in the history', a
   expect(collector.history.read(START + 1000, nowMs, 1000).series['reads']).not.toContain(null);
 });
 
-it('measures the queues only while a page is open', async () => {
-  let steps = 0;
-  const queues = { step: async () => void steps++, survey: { queues: [], isComplete: true } };
+it('measures the queues only while a page is open or the metrics are scraped', async () => {
+  const steps: number[] = [];
+  const queues = {
+    step: async ({ intervalMs }) => void steps.push(intervalMs),
+    survey: { queues: [], isComplete: true },
+  };
   collector = new Collector(cluster, () => nowMs, { queues, warningMs: 1000 });
+  await collector.tick();
+  scrape([collector], true);
   await collector.tick();
   collector.listen(() => undefined);
   await collector.tick();
-  expect(steps).toBe(1);
+  expect(steps).toEqual([60_000, 5000]);
 });
 
 it('makes rates of counts, and keeps them', async () => {

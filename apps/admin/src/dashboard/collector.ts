@@ -1,15 +1,20 @@
+import { once } from 'node:events';
 import { findFaults, findGatewayFaults, type KeyHeat } from '@holdfast/service';
-import { type Backlog, BACKLOG_WARNING_MS_DEFAULT } from './backlog-findings.ts';
+import type { MetricSource, MetricsText } from '@holdfast/telemetry';
+import { type Backlog, BACKLOG_WARNING_MS_DEFAULT } from '../health/backlog-findings.ts';
+import type { BackupMonitor } from '../health/backup-monitor.ts';
+import { HEALTH_METRICS } from '../health/health-metrics.ts';
+import { judgeHealth } from '../health/health-verdict.ts';
+import type { Verdict } from '../health/verdict.ts';
 import { eventsBetween, type EventView } from './cluster-events.ts';
 import { figuresBetween } from './cluster-figures.ts';
 import type { ClusterReading, ClusterSource } from './cluster-reading.ts';
-import { judgeHealth } from './health-verdict.ts';
 import { HeatHistory } from './heat-history.ts';
 import { parseTreeKey } from './heatmap.ts';
 import { History, rounded } from './history.ts';
 import { computeKeyspaceLoads } from './keyspace-loads.ts';
 import type { ClusterEvent, ClusterState, RangeRow } from './messages.ts';
-import type { QueueMonitor } from './queue-monitor.ts';
+import type { PassOptions, QueueMonitor } from './queue-monitor.ts';
 import { WebhookFailures } from './webhook-failures.ts';
 
 const POLL_INTERVAL_MS = 1000;
@@ -20,6 +25,12 @@ const POLL_INTERVAL_MS = 1000;
 const SLOW_INTERVALS = 5;
 const EVENTS_MAX = 500;
 const MINUTE_MS = 60_000;
+/** How often queues and backups are read for an open page, and for the metrics, in milliseconds. Each reading wakes their ranges. */
+const SURVEY_MS = { page: 5000, metrics: MINUTE_MS };
+/** They are read for so long after the last scrape, in milliseconds. */
+const SCRAPED_MS = 10 * MINUTE_MS;
+/** The longest wait of a check for them, in milliseconds. */
+const CHECK_MS_MAX = 2500;
 
 /** The result of one reading. */
 export interface PollResult {
@@ -31,13 +42,15 @@ export interface PollResult {
 
 export interface BacklogOptions {
   /** Without it, the cluster counts as having no queues. */
-  readonly queues?: Pick<QueueMonitor, 'step' | 'survey'>;
+  readonly queues?: Pick<QueueMonitor, 'step' | 'refresh' | 'survey'>;
+  /** Without it, nothing counts as wrong with backups. */
+  readonly backups?: Pick<BackupMonitor, 'step' | 'state'>;
   /** Work that has waited for longer is reported, in milliseconds. */
   readonly warningMs: number;
 }
 
 /** Reads the state of a cluster periodically and keeps a history, which is also available to pages opened later. */
-export class Collector {
+export class Collector implements MetricSource {
   readonly history = new History();
   readonly heat = new HeatHistory();
   readonly #source: ClusterSource;
@@ -54,6 +67,7 @@ export class Collector {
   #reading: ClusterReading | undefined;
   #view: EventView | undefined;
   #latest: PollResult | undefined;
+  #scrapedAtMs = Number.NEGATIVE_INFINITY;
   #ticks = 0;
   /** Intervals since the last reading that had none. */
   #skipped = 0;
@@ -105,10 +119,30 @@ export class Collector {
     return () => this.#listeners.delete(listener);
   }
 
+  /** The verdict of the next reading, with queues and backups as they are now. */
+  async check(): Promise<Verdict> {
+    const signal = AbortSignal.timeout(CHECK_MS_MAX);
+    const { queues, backups } = this.#backlog;
+    // The last reading can be too old to tell whether a feed or a schedule needs attention.
+    const options = { intervalMs: 0, producerLagMs: this.#backlog.warningMs };
+    await Promise.race([
+      Promise.all([queues?.refresh(options, signal), backups?.step(0)]),
+      once(signal, 'abort'),
+    ]);
+    const { promise, resolve } = Promise.withResolvers<PollResult>();
+    const stop = this.listen(resolve);
+    return (await promise.finally(stop)).state.verdict;
+  }
+
+  addTo(metrics: MetricsText): void {
+    this.#scrapedAtMs = this.#now();
+    if (this.#latest !== undefined) metrics.add(HEALTH_METRICS, this.#latest.state.verdict);
+  }
+
   /** Ends an interval of one second, with a reading if one is due. */
   async tick(): Promise<void> {
-    // Only pages show the queues, and measuring them wakes their ranges. It must not delay the reading of the nodes.
-    if (this.#listeners.size > 0) void this.#backlog.queues?.step();
+    if (this.#listeners.size > 0) this.#survey(SURVEY_MS.page);
+    else if (this.#now() - this.#scrapedAtMs < SCRAPED_MS) this.#survey(SURVEY_MS.metrics);
     if (this.#listeners.size > 0 || this.#ticks % SLOW_INTERVALS === 0) return this.poll();
     this.#ticks++;
     this.#skipped++;
@@ -146,7 +180,10 @@ export class Collector {
       ),
     ];
     const backlog = this.#readBacklog(reading, atMs);
-    const verdict = judgeHealth({ ...view, unknownOutcomes, faults, backlog });
+    const reports = reading.nodes.flatMap(({ report }) => report ?? []);
+    const backups =
+      this.#backlog.backups === undefined ? { stoppedSchedules: [] } : this.#backlog.backups.state;
+    const verdict = judgeHealth({ ...view, atMs, reports, unknownOutcomes, faults, backlog, backups });
     this.#reading = reading;
     this.#view = view;
     const state = { atMs, verdict, nodes, gateways, latest, backlogWarningMs: backlog.warningMs };
@@ -154,15 +191,22 @@ export class Collector {
     for (const listener of this.#listeners) listener(this.#latest);
   }
 
+  /** It must not delay the reading of the nodes. */
+  #survey(intervalMs: number): void {
+    const { queues, backups, warningMs } = this.#backlog;
+    const isTroubled = findProducers(this.#reading?.nodes ?? []).some(
+      ({ kind, failed, paused = 0, lagMs }) => kind !== 'log' && (failed + paused > 0 || lagMs > warningMs),
+    );
+    const options: PassOptions = { intervalMs, producerLagMs: isTroubled ? warningMs : undefined };
+    void queues?.step(options);
+    void backups?.step(intervalMs);
+  }
+
   #readBacklog({ nodes, gateways }: ClusterReading, atMs: number): Backlog {
-    const { queues = [], isComplete = true } = this.#backlog.queues?.survey ?? {};
     this.#webhooks.record(this.#reading?.gateways ?? [], gateways, atMs);
-    // While the leader of `meta` changes, two nodes can report producers.
-    const reports = nodes.map(({ activity }) => activity?.producers ?? []);
     return {
-      queues: queues.map(({ figures }) => figures),
-      isComplete,
-      producers: reports.find((producers) => producers.length > 0) ?? [],
+      ...(this.#backlog.queues?.survey ?? { queues: [], troubled: [], isComplete: true }),
+      producers: findProducers(nodes),
       webhookFailuresMs: this.#webhooks.durationsMs,
       warningMs: this.#backlog.warningMs,
     };
@@ -197,4 +241,9 @@ export class Collector {
       this.#starts.set(id, parseTreeKey(Buffer.from(start, 'base64url').toString('latin1')));
     }
   }
+}
+
+/** While the leader of `meta` changes, two nodes can report producers. */
+function findProducers(nodes: ClusterReading['nodes']): Backlog['producers'] {
+  return nodes.map(({ activity }) => activity?.producers ?? []).find((one) => one.length > 0) ?? [];
 }

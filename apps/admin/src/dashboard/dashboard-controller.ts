@@ -57,7 +57,7 @@ export class DashboardController {
     @CurrentCaller() caller: Caller,
     @Res() reply: FastifyReply,
   ): void {
-    this.dashboard.streams.open(() => reply.hijack().raw, window, caller.mayCluster('read'));
+    this.dashboard.streams.open(() => reply.hijack().raw, window, caller);
   }
 
   @Get('heatmap')

@@ -1,4 +1,5 @@
 import { Module } from '@nestjs/common';
+import { VerdictController } from '../health/verdict-controller.ts';
 import { CoordinationController } from './coordination-controller.ts';
 import { DashboardController } from './dashboard-controller.ts';
 import { GatewayProxyController } from './gateway-proxy.ts';
@@ -6,6 +7,12 @@ import { PageController } from './page-controller.ts';
 
 /** The dashboard page, its data, and its access to the gateways. */
 @Module({
-  controllers: [PageController, DashboardController, CoordinationController, GatewayProxyController],
+  controllers: [
+    PageController,
+    VerdictController,
+    DashboardController,
+    CoordinationController,
+    GatewayProxyController,
+  ],
 })
 export class DashboardModule {}

@@ -28,7 +28,7 @@ beforeEach(() => {
   nowMs = Date.now();
   collector = new Collector(new SyntheticCluster(3, 6), () => nowMs);
   page = new Unread();
-  new DashboardStreams(collector).open(() => page, { lastMs: 60_000 }, true);
+  new DashboardStreams(collector).open(() => page, { lastMs: 60_000 }, { mayCluster: () => true, mayRead: () => true });
 });
 
 async function poll(times: number): Promise<void> {
@@ -60,7 +60,7 @@ it('closes the stream of a page that was left', () => {
   for (let i = 0; i < 100; i++) {
     const gone = new Unread();
     gone.destroy();
-    streams.open(() => gone, { lastMs: 60_000 }, true);
+    streams.open(() => gone, { lastMs: 60_000 }, { mayCluster: () => true, mayRead: () => true });
     expect(gone.events).toEqual([]);
   }
 });

@@ -1,8 +1,10 @@
+import type { Caller } from '@holdfast/access';
 import { STREAM_FIELDS } from '@holdfast/http';
 import type { ServerResponse } from 'node:http';
 import { HoldfastError } from '@holdfast/wire';
+import { toVisibleVerdict } from '../health/visible-verdict.ts';
 import type { Collector, PollResult } from './collector.ts';
-import type { RangeRow, StreamEvents } from './messages.ts';
+import type { ClusterState, RangeRow, StreamEvents } from './messages.ts';
 import { stepFor } from './series.ts';
 
 /** Maximum number of open pages. */
@@ -21,6 +23,8 @@ const IDLE_POLLS_MAX = 10;
 /** The time window of a page: the last milliseconds, or a part of the past. */
 export type TimeWindow = { readonly lastMs: number } | { readonly fromMs: number; readonly toMs: number };
 
+type Viewer = Pick<Caller, 'mayCluster' | 'mayRead'>;
+
 /** Sends server-sent events to the open pages, for the time window of each. */
 export class DashboardStreams {
   readonly #collector: Collector;
@@ -35,10 +39,10 @@ export class DashboardStreams {
    * Starts a stream, which ends when the page closes it.
    *
    * @param take returns the response; not called when the stream is rejected
-   * @param showsKeys whether the caller may see the first key of each range
+   * @param viewer whose rights decide which keys and names the page gets
    * @throws HoldfastError HF_OVERLOADED when too many are open.
    */
-  open(take: () => ServerResponse, window: TimeWindow, showsKeys: boolean): void {
+  open(take: () => ServerResponse, window: TimeWindow, viewer: Viewer): void {
     if (this.#isClosed) throw new HoldfastError('HF_UNAVAILABLE');
     if (this.#open.size >= STREAMS_MAX) {
       throw new HoldfastError('HF_OVERLOADED', { detail: `${STREAMS_MAX} dashboards are open` });
@@ -48,7 +52,7 @@ export class DashboardStreams {
     if (response.destroyed) return;
     this.#open.add(response);
     response.writeHead(200, { 'content-type': 'text/event-stream; charset=utf-8', ...STREAM_FIELDS });
-    const stream = new DashboardStream(response, this.#collector, window, showsKeys);
+    const stream = new DashboardStream(response, this.#collector, window, viewer);
     const stop = this.#collector.listen((poll) => stream.poll(poll));
     response.once('close', () => {
       stop();
@@ -67,14 +71,14 @@ class DashboardStream {
   readonly #collector: Collector;
   readonly #stepMs: number;
   readonly #isLive: boolean;
-  readonly #showsKeys: boolean;
+  readonly #viewer: Viewer;
   readonly #spanMs: number;
   /** All steps before this time were sent. */
   #sentMs: number;
   #polls = 0;
 
-  constructor(response: ServerResponse, collector: Collector, window: TimeWindow, showsKeys: boolean) {
-    this.#showsKeys = showsKeys;
+  constructor(response: ServerResponse, collector: Collector, window: TimeWindow, viewer: Viewer) {
+    this.#viewer = viewer;
     this.#response = response;
     this.#collector = collector;
     this.#isLive = 'lastMs' in window;
@@ -88,7 +92,7 @@ class DashboardStream {
     this.#send('events', collector.events);
     const { latest } = collector;
     if (latest === undefined) return;
-    this.#send('state', latest.state);
+    this.#sendState(latest.state);
     this.#sendRanges(latest.ranges);
   }
 
@@ -100,7 +104,7 @@ class DashboardStream {
       return;
     }
     if (writableEnded) return;
-    this.#send('state', state);
+    this.#sendState(state);
     if (this.#isLive && state.atMs - this.#sentMs >= this.#stepMs) {
       // After a jump of the clock, the whole window is new.
       const isBehind = state.atMs - this.#sentMs > this.#spanMs;
@@ -116,8 +120,12 @@ class DashboardStream {
     if (this.#polls === POLLS_MAX) this.#response.end();
   }
 
+  #sendState(state: ClusterState): void {
+    this.#send('state', { ...state, verdict: toVisibleVerdict(state.verdict, this.#viewer) });
+  }
+
   #sendRanges(ranges: readonly RangeRow[]): void {
-    this.#send('ranges', this.#showsKeys ? ranges : ranges.map(withoutKey));
+    this.#send('ranges', this.#viewer.mayCluster('read') ? ranges : ranges.map(withoutKey));
   }
 
   #send<Name extends keyof StreamEvents>(name: Name, data: StreamEvents[Name]): void {

@@ -1,5 +1,6 @@
 /** The messages from the admin app to the dashboard page. Types only, because the page imports this file too. */
 import type { PlanStep } from '@holdfast/client';
+import type { Level, Verdict } from '../health/verdict.ts';
 
 /** The state of a node. Figures that the node does not report are absent. */
 export interface NodeFigures {
@@ -49,27 +50,6 @@ export interface GatewayFigures {
   /** Failed requests, except for errors of the caller. */
   readonly failuresPerSecond: number;
   readonly msP99?: number;
-}
-
-type Level = 'note' | 'warning' | 'critical';
-
-/** A problem with a suggested action. */
-export interface Finding {
-  readonly level: Level;
-  readonly title: string;
-  readonly effect: string;
-  readonly advice?: string;
-  /** A command that helps in a cluster of `npm start`. */
-  readonly command?: string;
-  /** The view with the details. */
-  readonly view?: 'queues' | 'feeds' | undefined;
-}
-
-export interface Verdict {
-  readonly health: 'healthy' | 'degraded' | 'failing';
-  readonly summary: string;
-  /** The most severe first. */
-  readonly findings: readonly Finding[];
 }
 
 export interface ClusterState {

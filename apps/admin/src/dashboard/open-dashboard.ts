@@ -3,6 +3,7 @@ import { httpsSettings } from '@holdfast/http';
 import { SettingsFiles, tlsSettings } from '@holdfast/service';
 import type { Logger } from '@holdfast/telemetry';
 import type { NodeTargets } from '../cluster/node-targets.ts';
+import type { BackupMonitor } from '../health/backup-monitor.ts';
 import type { Settings } from '../settings.ts';
 import { HttpClusterSource } from './cluster-reading.ts';
 import { Collector } from './collector.ts';
@@ -16,6 +17,7 @@ interface DashboardParts {
   /** The current token for the metrics of gateways. */
   readonly metricsToken: () => string | undefined;
   readonly queues: QueueMonitor;
+  readonly backups: BackupMonitor;
   readonly log: Logger;
 }
 
@@ -24,7 +26,7 @@ export function openDashboard(
   settings: Settings,
   nodes: NodeTargets,
   page: URL,
-  { tokens, metricsToken, queues, log }: DashboardParts,
+  { tokens, metricsToken, queues, backups, log }: DashboardParts,
 ): Dashboard {
   const { gateways = [] } = settings;
   // They are followed for as long as the process runs.
@@ -37,7 +39,7 @@ export function openDashboard(
   const collector = new Collector(
     new HttpClusterSource({ nodes, gateways, connections, tokens, metricsToken }),
     Date.now,
-    { queues, warningMs: settings.backlogWarningMs },
+    { queues, backups, warningMs: settings.backlogWarningMs },
   );
   return new Dashboard({ collector, queues, gateways, connections, webDirectory: fileURLToPath(page) });
 }

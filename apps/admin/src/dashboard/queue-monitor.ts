@@ -3,6 +3,7 @@ import type { KeyspaceInfo } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
 import { listNames, type QueueTotals, readQueueTotals } from '@holdfast/coordination';
 import { keyspaceId } from '@holdfast/io';
+import type { Subject } from '../health/verdict.ts';
 import type { QueueFigures, QueueRates } from './messages.ts';
 
 /** Most requests of one step. A request lists the keyspaces, lists a page of names, or measures one queue. */
@@ -10,8 +11,6 @@ const STEP_REQUESTS_MAX = 50;
 /** Most queues of one pass, which bounds the memory. */
 const QUEUES_MAX = 5000;
 const NAMES_MAX = 100;
-/** The least time between the beginnings of two passes, in milliseconds. */
-const PASS_INTERVAL_MS = 5000;
 /** After so long without a step, the figures are discarded, in milliseconds. */
 const IDLE_MS_MAX = 60_000;
 /** The deadline of a request, in milliseconds. It is short, because an unavailable queue delays the later ones. */
@@ -22,9 +21,23 @@ export interface MeasuredQueue {
   readonly figures: QueueFigures;
 }
 
+/** A feed or a schedule that needs attention. */
+export interface SurveyedProducer {
+  readonly subject: Subject;
+  readonly trouble: 'failed' | 'paused' | 'behind';
+}
+
+export interface PassOptions {
+  /** The least time between the beginnings of two passes, in milliseconds. */
+  readonly intervalMs: number;
+  /** Set while the nodes count feeds or schedules that need attention. The pass then finds them, with this lag or more. */
+  readonly producerLagMs?: number | undefined;
+}
+
 /** The latest figures of the queues of all keyspaces. */
 export interface QueueSurvey {
   readonly queues: readonly MeasuredQueue[];
+  readonly troubled: readonly SurveyedProducer[];
   /** False during the first pass, and after one that has missed queues because of an error or of their number. */
   readonly isComplete: boolean;
 }
@@ -47,10 +60,11 @@ export class QueueMonitor {
   /** By {@link toId}. */
   readonly #measurements = new Map<string, Measurement>();
   #pass: Pass | undefined;
-  #nextPassAtMs = 0;
+  #troubled: readonly SurveyedProducer[] = [];
+  #passBeganAtMs = Number.NEGATIVE_INFINITY;
   #steppedAtMs = 0;
   #isComplete = false;
-  #isStepping = false;
+  #stepping: Promise<void> | undefined;
 
   constructor(client: DirectClient, monotonicMs: () => number) {
     this.#client = client;
@@ -58,8 +72,12 @@ export class QueueMonitor {
   }
 
   get survey(): QueueSurvey {
-    if (this.#isIdle) return { queues: [], isComplete: false };
-    return { queues: [...this.#measurements.values()], isComplete: this.#isComplete };
+    if (this.#isIdle) return { queues: [], troubled: [], isComplete: false };
+    return {
+      queues: [...this.#measurements.values()],
+      troubled: this.#troubled,
+      isComplete: this.#isComplete,
+    };
   }
 
   /** The throughput of a queue; empty before its second measurement. */
@@ -69,20 +87,29 @@ export class QueueMonitor {
     return { enqueuedPerSecond, finishedPerSecond };
   }
 
-  /** Continues the current pass, or begins one if that is due. Does nothing during another step. Never rejects. */
-  async step(): Promise<void> {
-    if (this.#isStepping) return;
+  /** Continues the current pass, or begins one if that is due. During another step, it waits for that. Never rejects. */
+  step(options: PassOptions): Promise<void> {
+    return (this.#stepping ??= this.#step(options).finally(() => (this.#stepping = undefined)));
+  }
+
+  /** Steps without pauses, until a pass that begins after this call has ended. Never rejects. */
+  async refresh(options: PassOptions, signal: AbortSignal): Promise<void> {
+    const sinceMs = this.#monotonicMs();
+    do await this.step({ ...options, intervalMs: 0 });
+    while (!signal.aborted && (this.#pass !== undefined || this.#passBeganAtMs < sinceMs));
+  }
+
+  async #step({ intervalMs, producerLagMs }: PassOptions): Promise<void> {
     if (this.#isIdle) {
       this.#measurements.clear();
-      [this.#pass, this.#isComplete] = [undefined, false];
+      [this.#pass, this.#troubled, this.#isComplete] = [undefined, [], false];
     }
     this.#steppedAtMs = this.#monotonicMs();
     if (this.#pass === undefined) {
-      if (this.#steppedAtMs < this.#nextPassAtMs) return;
-      this.#nextPassAtMs = this.#steppedAtMs + PASS_INTERVAL_MS;
-      this.#pass = this.#runPass();
+      if (this.#steppedAtMs - this.#passBeganAtMs < intervalMs) return;
+      this.#passBeganAtMs = this.#steppedAtMs;
+      this.#pass = this.#runPass(producerLagMs);
     }
-    this.#isStepping = true;
     for (let requests = 0; requests < STEP_REQUESTS_MAX; requests++) {
       const { done, value } = await this.#pass.next();
       this.#steppedAtMs = this.#monotonicMs();
@@ -90,29 +117,55 @@ export class QueueMonitor {
       [this.#pass, this.#isComplete] = [undefined, value];
       break;
     }
-    this.#isStepping = false;
   }
 
   get #isIdle(): boolean {
     return this.#monotonicMs() - this.#steppedAtMs > IDLE_MS_MAX;
   }
 
-  async *#runPass(): Pass {
+  async *#runPass(producerLagMs: number | undefined): Pass {
     const seen = new Set<string>();
-    const keyspaces = await this.#listKeyspaces().catch(() => undefined);
+    const keyspaces = await listCoordinatedKeyspaces(this.#client).catch(() => undefined);
     yield;
     let isComplete = keyspaces !== undefined;
     for (const keyspace of keyspaces ?? []) isComplete = (yield* this.#visit(keyspace, seen)) && isComplete;
     for (const id of this.#measurements.keys()) if (!seen.has(id)) this.#measurements.delete(id);
+    const troubled: SurveyedProducer[] = [];
+    try {
+      if (producerLagMs !== undefined)
+        for (const keyspace of keyspaces ?? []) yield* this.#findTroubled(keyspace, producerLagMs, troubled);
+    } catch {
+      isComplete = false;
+    }
+    this.#troubled = troubled;
     return isComplete;
   }
 
-  /** Only a keyspace with a companion can have queues. */
-  async #listKeyspaces(): Promise<readonly KeyspaceInfo[]> {
-    const all = await this.#client.keyspaceAdmin.listAll(DEADLINE);
-    const active = all.filter(({ state, staging }) => state === 'active' && staging === undefined);
-    const names = new Set(active.map(({ name }) => name));
-    return active.filter((keyspace) => names.has(companionName(keyspace)));
+  async *#findTroubled(
+    { id, name }: KeyspaceInfo,
+    lagMs: number,
+    found: SurveyedProducer[],
+  ): AsyncGenerator<void> {
+    const { coordination } = this.#client;
+    const [keyspace, request] = [{ id, name }, { keyspace: keyspaceId(id) }];
+    // All feeds of a keyspace fit into one page.
+    for (const feed of (await coordination.listFeeds(request, DEADLINE)).feeds) {
+      const subject: Subject = { type: 'feed', keyspace, name: feed.name };
+      if (feed.state === 'failed' || feed.state === 'paused') found.push({ subject, trouble: feed.state });
+      else if (feed.lagMs > lagMs) found.push({ subject, trouble: 'behind' });
+    }
+    let after: string | undefined;
+    do {
+      yield;
+      const { schedules, next } = await coordination.listSchedules({ ...request, after }, DEADLINE);
+      for (const { failure: reason, paused, nextAtMs, ...schedule } of schedules) {
+        const subject: Subject = { type: 'schedule', keyspace, name: schedule.name, reason };
+        if (reason !== undefined) found.push({ subject, trouble: 'failed' });
+        else if (paused !== true && Date.now() - nextAtMs > lagMs) found.push({ subject, trouble: 'behind' });
+      }
+      after = next;
+    } while (after !== undefined);
+    yield;
   }
 
   /** Measures the queues of one keyspace. @param seen gets the id of each queue that is listed */
@@ -162,4 +215,12 @@ export class QueueMonitor {
 
 function toId(keyspace: number, name: string): string {
   return `${keyspace}/${name}`;
+}
+
+/** Only a keyspace with a companion can have queues, locks or feeds. */
+export async function listCoordinatedKeyspaces(client: DirectClient): Promise<readonly KeyspaceInfo[]> {
+  const all = await client.keyspaceAdmin.listAll(DEADLINE);
+  const active = all.filter(({ state, staging }) => state === 'active' && staging === undefined);
+  const names = new Set(active.map(({ name }) => name));
+  return active.filter((keyspace) => names.has(companionName(keyspace)));
 }

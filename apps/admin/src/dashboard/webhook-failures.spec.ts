@@ -14,7 +14,7 @@ it('counts from the first to the last failure, until any gateway delivers or the
     }));
     failures.record(before, now, minute * 60_000);
     before = now;
-    return failures.durationsMs.map((ms) => ms / 60_000);
+    return [...failures.durationsMs.values()].map((ms) => ms / 60_000);
   };
   expect(read(0, [5, 9], [0, 0])).toEqual([]);
   expect(read(1, [5, 10], [0, 0])).toEqual([0]);

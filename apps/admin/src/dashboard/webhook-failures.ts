@@ -9,8 +9,8 @@ export class WebhookFailures {
   readonly #failures = new Map<string, { readonly firstMs: number; readonly lastMs: number }>();
 
   /** For each failing webhook, the time from its first to its last failure, in milliseconds. */
-  get durationsMs(): readonly number[] {
-    return Array.from(this.#failures.values(), ({ firstMs, lastMs }) => lastMs - firstMs);
+  get durationsMs(): ReadonlyMap<string, number> {
+    return new Map(Array.from(this.#failures, ([id, { firstMs, lastMs }]) => [id, lastMs - firstMs]));
   }
 
   /** Adds the requests between two consecutive readings. */

@@ -68,6 +68,14 @@ export class ScheduledJobs {
     return Promise.all(visible.map((schedule) => this.#describe(schedule)));
   }
 
+  /** Those that start no jobs, whoever may see them. */
+  async listStopped(): Promise<readonly { readonly name: string; readonly failure: string }[]> {
+    return (await this.#parts.schedules.list()).flatMap((schedule) => {
+      const failure = schedule.failure ?? this.#findObstacle(toTemplate(schedule).kind);
+      return failure === undefined ? [] : { name: schedule.name, failure };
+    });
+  }
+
   /** Creates or replaces a schedule. @throws HoldfastError like `Jobs.start` and {@link findOwner} */
   async put(caller: Caller, name: string, request: NewJobSchedule): Promise<JobSchedule> {
     const { jobs, schedules, owners } = this.#parts;

@@ -1,11 +1,12 @@
-import { findFaults } from '@holdfast/service';
+import { asError } from '@holdfast/io';
 import { type Command, Option } from 'commander';
 import { ADMIN_URL_DEFAULT, type AdminOptions, adminOptions } from '../admin-connection.ts';
 import { ClusterError } from '../cluster-error.ts';
-import { resolveHttpTarget } from '../connection.ts';
-import { checkProduction, type ClusterFacts, describeStoppedReplicas } from '../doctor/checklist.ts';
+import { resolveHttpTarget, type Target } from '../connection.ts';
+import { checkProduction } from '../doctor/checklist.ts';
 import { readClusterFacts } from '../doctor/cluster-facts.ts';
-import { type Finding, findings, toFinding } from '../doctor/findings.ts';
+import { type Finding, findings } from '../doctor/findings.ts';
+import { listHealthChecks } from '../doctor/health.ts';
 import { HttpConnection } from '../http-connection.ts';
 import type { Output } from '../output.ts';
 import { duration } from '../usage-error.ts';
@@ -21,7 +22,7 @@ interface DoctorOptions extends AdminOptions {
 export function addDoctorCommand(program: Command, output: Output): void {
   adminOptions(program.command('doctor'))
     .description(
-      'find faulty nodes, disks, links and clocks, stopped ranges, and what proxies in front of a gateway change; writes and removes keys below holdfast-doctor/',
+      'check the health of the cluster, as the console shows it, and find what proxies in front of a gateway change; writes and removes keys below holdfast-doctor/',
     )
     .argument('[url]', 'the address that applications use')
     .option('--hold <time>', 'hold a watch open for this long, to find time limits', duration, 0)
@@ -35,56 +36,64 @@ export function addDoctorCommand(program: Command, output: Output): void {
       const target = resolveHttpTarget(url === undefined ? options : { ...options, url });
       const admin = resolveHttpTarget({ ...options, url: options.admin });
       const facts = readClusterFacts(target, admin);
-      // The token for another address may be that of another cluster.
-      if (url === undefined || options.production === true) {
-        // All other checks would fail without an explanation. Only operators may ask.
-        const status = await facts.cluster().catch(() => undefined);
-        const outage = status && describeOutage(status);
-        if (outage !== undefined)
-          await report(
-            [{ ok: false, text: outage }],
-            'operations/runbooks/range-without-leader',
-            options,
-            output,
-          );
-      }
       if (options.production === true) {
+        await report(await findOutage(facts), 'operations/runbooks/range-without-leader', options, output);
         await report(checkProduction(facts), 'operations/checklist', options, output);
-        return;
+      } else if (url === undefined) {
+        await report(
+          checkCluster(facts, target, options, output),
+          'operations/runbooks/README',
+          options,
+          output,
+        );
+      } else {
+        // The token for another address may be that of another cluster, so the admin app does not get it.
+        await report(checkPath(target, options), 'guide/proxies', options, output);
       }
-      if (url === undefined) await checkAsOperator(facts, options, output);
-      await using gateway = new HttpConnection(target);
-      await report(findings(gateway, options.hold), 'guide/proxies', options, output);
     });
 }
 
-/** Reports what the admin app knows. Without one, or for a token that may not ask it, there is nothing to report. */
-async function checkAsOperator(facts: ClusterFacts, options: DoctorOptions, output: Output): Promise<void> {
-  const fail = async (texts: readonly string[], page: string): Promise<void> => {
-    const bad = texts.map((text) => ({ ok: false, text }));
-    if (bad.length > 0) await report(bad, `operations/runbooks/${page}`, options, output);
-  };
-  const nodes = await facts.nodes().catch(async (error: unknown) => {
-    const isDown = error instanceof ClusterError && error.status === 0 && options.admin !== ADMIN_URL_DEFAULT;
-    if (isDown) await fail([`no admin app responds, so no job runs: ${error.message}`], 'process-down');
-    return [];
-  });
-  await fail(describeStoppedReplicas(nodes), 'replica-stopped');
-  await fail(
-    findFaults(nodes).map((fault) => toFinding(fault).text),
-    'README',
-  );
-  if (nodes.length === 0) return;
-  await facts.gateways().catch(async (error: unknown) => {
-    if (error instanceof ClusterError && error.status === 0)
-      await fail([`a gateway does not respond: ${error.message}`], 'process-down');
-  });
-  const schedules = await facts.schedules();
-  const failing = schedules.filter(({ failure }) => failure !== undefined);
-  await fail(
-    failing.map(({ name, failure }) => `the schedule ${name} runs no jobs: ${failure}`),
-    'jobs-failing',
-  );
+type Facts = ReturnType<typeof readClusterFacts>;
+
+async function* checkCluster(
+  facts: Facts,
+  target: Target,
+  options: DoctorOptions,
+  output: Output,
+): AsyncGenerator<Finding> {
+  const health = await facts.health().catch((error: unknown) => asError(error));
+  if (health instanceof Error) {
+    if (isDown(health) && options.admin !== ADMIN_URL_DEFAULT)
+      yield { ok: false, text: `no admin app responds, so no job runs: ${health.message}` };
+    else
+      output.note(`The health of the cluster is not checked, which needs the admin app: ${health.message}`);
+    const outage = await findOutage(facts);
+    yield* outage;
+    if (outage.length > 0) return;
+  } else {
+    yield* listHealthChecks(health);
+    // The requests below would fail without an explanation.
+    if (health.health === 'failing') return;
+    // This machine can have other addresses of gateways than the admin app.
+    const failure = await facts.gateways().then(() => undefined, asError);
+    if (isDown(failure)) yield { ok: false, text: `a gateway does not respond: ${failure.message}` };
+  }
+  yield* checkPath(target, options);
+}
+
+async function* checkPath(target: Target, { hold }: DoctorOptions): AsyncGenerator<Finding> {
+  await using gateway = new HttpConnection(target);
+  yield* findings(gateway, hold);
+}
+
+/** What a gateway knows of an outage, in which all other checks would fail. Only operators may ask. */
+async function findOutage(facts: Facts): Promise<readonly Finding[]> {
+  const text = await facts.cluster().then(describeOutage, () => undefined);
+  return text === undefined ? [] : [{ ok: false, text }];
+}
+
+function isDown(error: unknown): error is ClusterError {
+  return error instanceof ClusterError && error.status === 0;
 }
 
 /** @param page of the documentation, which explains the checks @throws ClusterError when a check has failed */
@@ -99,7 +108,7 @@ async function report(
     all.push(finding);
     if (json !== true) output.line(`${finding.ok ? 'ok  ' : 'BAD '}  ${finding.text}`);
   }
-  if (json === true) output.json(all);
+  if (json === true && all.length > 0) output.json(all);
   const bad = all.filter(({ ok }) => !ok).length;
   if (bad === 0) return;
   const detail = `${bad} of ${all.length} checks failed; see docs/${page}.md`;

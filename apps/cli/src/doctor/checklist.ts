@@ -156,7 +156,7 @@ export const CHECKLIST: Readonly<Record<string, Check>> = {
 };
 
 /** A sentence for each replica that an exception has stopped. */
-export function describeStoppedReplicas(nodes: readonly NodeView[]): readonly string[] {
+function describeStoppedReplicas(nodes: readonly NodeView[]): readonly string[] {
   return nodes.flatMap(({ id: node, report }) =>
     (report?.ranges ?? []).flatMap(({ id, stopped }) =>
       stopped === undefined

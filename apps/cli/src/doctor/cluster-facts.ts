@@ -12,12 +12,13 @@ import type {
   ScheduleFacts,
   ServerFacts,
 } from './checklist.ts';
+import type { Health } from './health.ts';
 
 /** Reads the facts from a gateway and the admin app, with the token of an administrator. Nothing is changed. */
 export function readClusterFacts(
   gateway: Target,
   admin: Target,
-): ClusterFacts & { cluster(): Promise<ClusterStatus> } {
+): ClusterFacts & { cluster(): Promise<ClusterStatus>; health(): Promise<Health> } {
   const [gateways, admins] = [gateway, admin].map((all) =>
     splitAddresses(all.url).map((url) => ({ ...all, url })),
   );
@@ -55,6 +56,7 @@ export function readClusterFacts(
     },
     schedules: async () => (await get<{ schedules: ScheduleFacts[] }>(admin, '/v1/schedules')).schedules,
     cluster: () => get<ClusterStatus>(gateway, '/v1/cluster'),
+    health: () => get<Health>(admin, '/v1/health'),
     drills: async () => (await get<{ jobs: { state: string }[] }>(admin, '/v1/jobs?kind=backup-drill')).jobs,
     backups: once(() => get<BackupFacts>(admin, '/v1/backups')),
     auditProblems: async () => (await verifyCluster(gateway)).problems,

@@ -82,7 +82,7 @@ export async function* gatewayFaults(gateway: Pick<HttpConnection, 'json'>): Asy
       };
 }
 
-export function toFinding({ title, effect, advice }: Fault): Finding {
+function toFinding({ title, effect, advice }: Fault): Finding {
   return { ok: false, text: `${title}. ${effect} ${advice}` };
 }
 

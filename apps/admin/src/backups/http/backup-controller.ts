@@ -72,6 +72,12 @@ export class BackupController {
               'Fingerprints of the keys that backups or the log of this cluster need, and that the admin app lacks.',
           },
           last_proven: ref('ProvenBackup'),
+          failed_drill: {
+            type: 'object',
+            description: 'The last restore drill, if it has failed.',
+            required: ['failed_at', 'message'],
+            properties: { failed_at: { ...text, format: 'date-time' }, message: text },
+          },
         },
       }),
     },
@@ -82,17 +88,17 @@ export class BackupController {
     readonly damaged?: readonly string[] | undefined;
     readonly missing_keys?: readonly string[] | undefined;
     readonly last_proven?: ProvenJson | undefined;
+    readonly failed_drill?: { readonly failed_at: string; readonly message: string } | undefined;
   }> {
-    const [{ backups, identity, damaged, missingKeys }, { proven }] = await Promise.all([
-      this.backups.list(),
-      this.ledger.read(),
-    ]);
+    const [{ backups, identity, damaged, missingKeys }, { proven }, { 'backup-drill': drill }] =
+      await Promise.all([this.backups.list(), this.ledger.read(), this.ledger.readFailures()]);
     return {
       backups: backups.toReversed().map(backupJson),
       identity,
       damaged: damaged.length === 0 ? undefined : damaged.map(({ message }) => message),
       missing_keys: missingKeys.length === 0 ? undefined : missingKeys.map(({ keyId }) => keyId),
       last_proven: proven === undefined ? undefined : provenJson(proven),
+      failed_drill: drill && { failed_at: new Date(drill.failedAtMs).toISOString(), message: drill.message },
     };
   }
 

@@ -1,9 +1,9 @@
 import type { BackupJson, ProvenJson } from '../../../src/backups/http/backup-schema.ts';
 import { type Resource, useResource } from '../api/resource.ts';
-import { isOpen, type Job, useLastOutcome } from '../jobs/jobs.ts';
+import { isOpen, type Job } from '../jobs/jobs.ts';
+import { state } from '../live/live.ts';
 import { ago, bytes, dateTime, duration } from '../parts/format.ts';
 import { Icon, type IconName } from '../parts/icon.tsx';
-import { Problem } from '../parts/page.tsx';
 
 const POLL_MS = 60_000;
 
@@ -17,23 +17,24 @@ export interface BackupList {
   readonly damaged?: readonly string[];
   /** The last successful restore drill. */
   readonly last_proven?: ProvenJson;
+  readonly failed_drill?: { readonly failed_at: string; readonly message: string };
 }
 
 export function isAboutBackups({ kind }: { readonly kind: string }): boolean {
   return kind.startsWith('backup') || kind === 'restore';
 }
 
-/** Listing backups can be slow, so it is repeated rarely, and when a job may have changed them or found them damaged. */
+/** Listing backups can be slow, so it is repeated rarely, and when a job or the health of the cluster suggests a change. */
 export function useBackups(jobs: readonly Job[] = []): Resource<BackupList> {
   const ended = jobs.filter((job) => isAboutBackups(job) && !isOpen(job));
-  return useResource('v1/backups', { version: ended.map(({ id }) => id).join(), pollMs: POLL_MS });
+  const findings = state.value?.verdict.findings.filter(({ subjects }) => subjects?.[0]?.type === 'backups');
+  const version = [ended.map(({ id }) => id), findings?.map(({ kind }) => kind)].join();
+  return useResource('v1/backups', { version, pollMs: POLL_MS });
 }
 
 /** One sentence about restore drills. It has a tick only if the last one has succeeded, and its backup still exists. */
 export function DrillStatus(list: BackupList) {
-  const { data: last, problem } = useLastOutcome('backup-drill');
-  if (last === undefined) return <Problem text={problem} isBackground />;
-  const [icon, text] = describeDrill(list, last);
+  const [icon, text] = describeDrill(list);
   return (
     <p>
       <Icon name={icon} /> {text}
@@ -41,17 +42,18 @@ export function DrillStatus(list: BackupList) {
   );
 }
 
-function describeDrill(
-  { backups, last_proven: drill }: BackupList,
-  last: Job | null,
-): readonly [IconName, string] {
+function describeDrill({
+  backups,
+  last_proven: drill,
+  failed_drill: failed,
+}: BackupList): readonly [IconName, string] {
   if (backups.length === 0)
     return [
       'warning',
       'There is no backup. Data that is deleted by mistake is lost when its retention ends.',
     ];
-  if (last?.state === 'failed')
-    return ['critical', `The last restore drill failed ${ago(last.ended_at)}: ${last.error?.message}`];
+  if (failed !== undefined)
+    return ['critical', `The last restore drill failed ${ago(failed.failed_at)}: ${failed.message}`];
   const advice = '“Test the latest backup” runs a restore drill.';
   if (drill === undefined) return ['warning', `No backup has been tested yet. ${advice}`];
   const when = `The last restore drill was at ${dateTime(drill.proven_at)}`;

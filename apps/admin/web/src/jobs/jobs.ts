@@ -1,6 +1,6 @@
 import type { JobJson, ScheduleJson } from '../../../src/jobs/http/job-schema.ts';
 import type { Action } from '../api/action.ts';
-import { readJson, type Resource, useResource } from '../api/resource.ts';
+import { type Resource, useResource } from '../api/resource.ts';
 
 const POLL_MS = 1500;
 
@@ -38,19 +38,6 @@ export interface JobKind {
 /** The latest jobs that the caller may see, the newest first. */
 export function useJobs(): Resource<{ readonly jobs: readonly Job[] }> {
   return useResource('v1/jobs?limit=50', { pollMs: POLL_MS });
-}
-
-/** The latest job of a kind that has succeeded or failed; null if there is none. */
-export function useLastOutcome(kind: string): Resource<Job | null> {
-  return useResource(`v1/jobs?kind=${kind}&limit=10`, {
-    pollMs: 2 * POLL_MS,
-    async read(path, abort) {
-      const { jobs } = await readJson<{ readonly jobs: readonly Job[] }>(path, abort);
-      // A job that is retried ends later than newer ones.
-      const ended = jobs.filter(({ state }) => state === 'done' || state === 'failed');
-      return ended.toSorted((a, b) => (a.ended_at ?? '').localeCompare(b.ended_at ?? '')).at(-1) ?? null;
-    },
-  });
 }
 
 export function useSchedules(): Resource<{ readonly schedules: readonly Schedule[] }> {

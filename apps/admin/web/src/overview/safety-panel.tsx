@@ -1,24 +1,16 @@
 import { mayCluster } from '../api/rights.ts';
 import { DrillStatus, useBackups } from '../backups/backups.tsx';
-import { type Job, useJobs, useSchedules } from '../jobs/jobs.ts';
-import { Icon } from '../parts/icon.tsx';
+import { type Job, useJobs } from '../jobs/jobs.ts';
 import { Link } from '../parts/page.tsx';
 
 /** The state of backups and of running jobs. */
 export function SafetyPanel() {
   const { data, problem } = useJobs();
-  const stopped = useSchedules().data?.schedules.filter(({ failure }) => failure !== undefined);
   const running = data?.jobs.filter(({ state }) => state === 'running').map(({ kind }) => kind);
   return (
     <section class="safety" aria-label="Backups and jobs">
       <h2>Backups and jobs</h2>
       {mayCluster('admin') && <BackupStatus jobs={data?.jobs} />}
-      {stopped?.map(({ name, kind, failure }) => (
-        <p key={name}>
-          <Icon name="critical" /> The schedule <Link view="jobs">{name}</Link> starts no {kind} jobs:{' '}
-          {failure}
-        </p>
-      ))}
       {problem !== undefined && <p class="quiet-text">Jobs cannot be shown. {problem}</p>}
       {running !== undefined && (
         <p>

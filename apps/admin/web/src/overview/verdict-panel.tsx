@@ -1,6 +1,7 @@
-import type { Finding } from '../../../src/dashboard/messages.ts';
-import { TITLES } from '../app/views.ts';
+import type { Finding, Subject } from '../../../src/health/verdict.ts';
+import type { View } from '../app/views.ts';
 import { connection, state } from '../live/live.ts';
+import { visibleText } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
 import { Link } from '../parts/page.tsx';
 import { Copyable } from '../parts/shell.tsx';
@@ -31,14 +32,39 @@ export function VerdictPanel() {
   );
 }
 
-function FindingItem({ level, title, effect, advice, command, view }: Finding) {
+function FindingItem({ level, title, effect, advice, command, subjects = [] }: Finding) {
   return (
     <li>
       <Icon name={level} label={level} />
       <div>
-        <b>{title}.</b> {effect} {advice} {view !== undefined && <Link view={view}>Open {TITLES[view]}</Link>}
+        <b>{title}.</b> {effect} {advice}
+        {subjects.map((subject) => (
+          <SubjectLine key={JSON.stringify(subject)} {...subject} />
+        ))}
         {command !== undefined && <Copyable label="after npm start" text={command} />}
       </div>
     </li>
+  );
+}
+
+function SubjectLine({ type, name, keyspace: found, state: shown, reason }: Subject) {
+  const keyspace = found?.name;
+  const path = visibleText(`${keyspace}/${name}`);
+  const targets: Record<Subject['type'], readonly [string, View, Record<string, string | undefined>?]> = {
+    node: [`Node ${name}`, 'node', { node: name }],
+    queue: [path, 'queues', { keyspace, prefix: name, queue: name, state: shown }],
+    feed: [path, 'feeds', { keyspace, prefix: name }],
+    schedule: [path, 'queues', { keyspace, prefix: name }],
+    'job-schedule': [name, 'jobs', { schedule: name }],
+    backups: [name, 'backups'],
+  };
+  const [label, view, parameters = {}] = targets[type];
+  return (
+    <p class="subject">
+      <Link view={view} parameters={parameters}>
+        {label}
+      </Link>
+      {reason !== undefined && `: ${reason}`}
+    </p>
   );
 }

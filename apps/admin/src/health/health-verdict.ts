@@ -1,6 +1,8 @@
-import type { Fault } from '@holdfast/service';
+import { expiresSoon, type Fault, type NodeReport } from '@holdfast/service';
+import type { GatewayFigures, NodeFigures, RangeRow } from '../dashboard/messages.ts';
 import { type Backlog, backlogFindings } from './backlog-findings.ts';
-import type { Finding, GatewayFigures, NodeFigures, RangeRow, Verdict } from './messages.ts';
+import { type BackupState, findBackupProblems } from './backup-findings.ts';
+import type { Finding, Subject, Verdict } from './verdict.ts';
 
 /** From this duration on, slow syncs of the log are reported, in milliseconds. */
 const SLOW_SYNC_MS = 500;
@@ -10,8 +12,15 @@ const STALLED_MAX = 0.2;
 const FREE_MIN = 0.1;
 /** The number of missing committed entries from which on a replica counts as behind. */
 const BEHIND_MAX = 5000;
+/** The remaining validity of a certificate that is reported, in milliseconds, as by `HoldfastCertificateExpires`. */
+const CERTIFICATE_MS_MIN = 14 * 86_400_000;
 
 export interface ClusterPicture {
+  readonly atMs: number;
+  /** Of the nodes that respond. */
+  readonly reports: readonly NodeReport[];
+  /** Undefined until it has been read. */
+  readonly backups: BackupState | undefined;
   readonly nodes: readonly NodeFigures[];
   readonly ranges: readonly RangeRow[];
   readonly gateways: readonly GatewayFigures[];
@@ -21,16 +30,18 @@ export interface ClusterPicture {
   readonly unknownOutcomes: number;
 }
 
-/** The health of the cluster, with suggested actions. */
+/** The health of the cluster, with suggested actions. The console, `holdfast doctor` and the metrics all show this result. */
 export function judgeHealth(picture: ClusterPicture): Verdict {
   const { nodes, ranges, faults } = picture;
   const hasLeaders = ranges.every(([, leader]) => leader !== 0);
   const findings = [
     ...membersFindings(picture),
     ...leaderFindings(ranges),
+    ...picture.reports.flatMap((report) => [...reportFindings(report, picture.atMs)]),
     ...faultFindings(faults),
     ...nodes.flatMap((node) => nodeFindings(node, hasLeaders, faults)),
     ...gatewayFindings(picture),
+    ...(picture.backups === undefined ? [] : findBackupProblems(picture.backups)),
     ...backlogFindings(picture.backlog),
     ...versionFindings(nodes),
   ].toSorted((a, b) => RANK[a.level] - RANK[b.level]);
@@ -43,7 +54,7 @@ const RANK = { critical: 0, warning: 1, note: 2 } as const;
 
 function summarize(
   health: Verdict['health'],
-  { nodes, ranges, backlog }: ClusterPicture,
+  { nodes, ranges, backlog, backups }: ClusterPicture,
   findings: readonly Finding[],
 ): string {
   const urgent = findings.filter(({ level }) => level !== 'note').length;
@@ -56,7 +67,8 @@ function summarize(
   const spare = Math.max(0, Math.ceil(copies / 2) - 1);
   const all = nodes.length === 1 ? 'The node serves' : `All ${nodes.length} nodes serve`;
   const tolerance = spare === 0 ? '' : `; ${spare} may fail without an interruption`;
-  const unchecked = backlog.isComplete ? '' : '. Some queues have not been checked';
+  const missed = [!backlog.isComplete && 'Some queues', backups === undefined && 'Backups'].filter(Boolean);
+  const unchecked = missed.map((what) => `. ${what} have not been checked`).join('');
   return `${all}, and every range has a leader${tolerance}${unchecked}`;
 }
 
@@ -67,6 +79,7 @@ function membersFindings({ nodes, ranges }: ClusterPicture): readonly Finding[] 
   if (left < majority && down.length > 0) {
     return [
       {
+        kind: 'no-majority',
         level: 'critical',
         title: `${named(down)} ${down.length === 1 ? 'does' : 'do'} not respond: no majority`,
         effect: `${left} of ${nodes.length} nodes are left, and ${majority} are needed: writes and strong reads fail. Eventual reads work.`,
@@ -79,7 +92,9 @@ function membersFindings({ nodes, ranges }: ClusterPicture): readonly Finding[] 
   const copies = Math.min(nodes.length, ...ranges.map(([, , responding]) => responding + down.length));
   const spare = Math.max(0, Math.ceil(copies / 2) - 1 - down.length);
   return down.map((node) => ({
+    kind: 'unreachable',
     level: 'warning',
+    subjects: aboutNode(node.id),
     title: `Node ${node.id} does not respond`,
     effect: `The other nodes serve its ranges. ${spare === 0 ? 'If one more fails, writes stop.' : `${spare} more may fail.`}`,
     advice: 'Start its process again. If its disk is lost, replace the node.',
@@ -91,12 +106,43 @@ function membersFindings({ nodes, ranges }: ClusterPicture): readonly Finding[] 
 function faultFindings(faults: readonly Fault[]): readonly Finding[] {
   return faults
     .filter(({ kind }) => kind !== 'unreachable')
-    .map(({ kind, title, effect, advice }) => ({
+    .map(({ kind, node, title, effect, advice }) => ({
+      kind,
+      ...(node !== undefined && { subjects: aboutNode(node) }),
       level: kind === 'disk-full' ? 'critical' : 'warning',
       title,
       effect,
       advice,
     }));
+}
+
+function aboutNode(id: number): readonly Subject[] {
+  return [{ type: 'node', name: String(id) }];
+}
+
+function* reportFindings({ id: node, ranges, security }: NodeReport, nowMs: number): Iterable<Finding> {
+  for (const { id, stopped } of ranges) {
+    if (stopped === undefined) continue;
+    yield {
+      kind: 'replica-stopped',
+      level: 'critical',
+      title: `Range ${id} has stopped at entry ${stopped.index} on node ${node} (${stopped.reason})`,
+      effect: 'This replica applies no further entries.',
+      advice: 'See docs/operations/runbooks/replica-stopped.md.',
+      subjects: aboutNode(node),
+    };
+  }
+  const { certificateValidFromMs: validFromMs = 0, certificateExpiresAtMs: expiresAtMs } = security;
+  if (expiresAtMs === undefined || !expiresSoon({ validFromMs, expiresAtMs }, nowMs, CERTIFICATE_MS_MIN))
+    return;
+  yield {
+    kind: 'certificate',
+    level: 'warning',
+    title: `The certificate of node ${node} is valid only until ${new Date(expiresAtMs).toISOString()}`,
+    effect: 'After that, other processes refuse to connect to it.',
+    advice: 'Renew it: see docs/operations/runbooks/certificate-expires.md.',
+    subjects: aboutNode(node),
+  };
 }
 
 function startCommand(node: NodeFigures | undefined): string {
@@ -108,6 +154,7 @@ function leaderFindings(ranges: readonly RangeRow[]): readonly Finding[] {
   if (leaderless === 0) return [];
   return [
     {
+      kind: 'no-leader',
       level: 'critical',
       title: `${leaderless} of ${ranges.length} ranges ${leaderless === 1 ? 'has' : 'have'} no leader`,
       effect: 'Writes and strong reads of their keys wait for an election.',
@@ -123,16 +170,18 @@ function nodeFindings(node: NodeFigures, hasLeaders: boolean, faults: readonly F
   const has = (kind: Fault['kind']): boolean =>
     faults.some((fault) => fault.node === id && fault.kind === kind);
   const findings: Finding[] = [];
-  const warn = (title: string, effect: string, advice: string): void =>
-    void findings.push({ level: 'warning', title, effect, advice });
+  const warn = (kind: string, title: string, effect: string, advice: string): void =>
+    void findings.push({ kind, level: 'warning', title, effect, advice, subjects: aboutNode(id) });
   if (state === 'failed') {
     warn(
+      'node-failed',
       `Node ${id} has failed`,
       'It serves nothing more.',
       'Its log has the cause. Repair it, and start the process again.',
     );
   } else if (state === 'expelled') {
     warn(
+      'node-removed',
       `Node ${id} was removed from the cluster, and still runs`,
       'The other nodes reject it.',
       'Stop its process. Its id is never used again.',
@@ -144,10 +193,16 @@ function nodeFindings(node: NodeFigures, hasLeaders: boolean, faults: readonly F
     isClockAgreed &&
     !has('disk-stalled')
   ) {
-    warn(`Node ${id} is not ready`, 'Until it is, it does not count as a spare.', `${sentence(reason)}.`);
+    warn(
+      'node-not-ready',
+      `Node ${id} is not ready`,
+      'Until it is, it does not count as a spare.',
+      `${sentence(reason)}.`,
+    );
   }
   if (entriesBehind > BEHIND_MAX) {
     findings.push({
+      kind: 'node-behind',
       level: 'note',
       title: `Node ${id} catches up`,
       effect: `It has ${entriesBehind.toLocaleString('en')} log entries to apply. Until then, it does not count as a spare.`,
@@ -158,6 +213,7 @@ function nodeFindings(node: NodeFigures, hasLeaders: boolean, faults: readonly F
   if (!has('disk-full') && disk !== undefined && disk.freeBytes < FREE_MIN * disk.totalBytes) {
     const percent = Math.floor((disk.freeBytes / disk.totalBytes) * 100);
     warn(
+      'disk-fills-up',
       `The disk of node ${id} has ${percent} % left`,
       'Writes are refused when it is full.',
       'Free space, or move the data to a larger disk.',
@@ -165,6 +221,7 @@ function nodeFindings(node: NodeFigures, hasLeaders: boolean, faults: readonly F
   }
   if (syncMsP99 > SLOW_SYNC_MS && !has('slow')) {
     warn(
+      'slow',
       `The disk of node ${id} is slow`,
       `Its log takes ${Math.round(syncMsP99)} ms to become durable. Ranges move to faster nodes.`,
       'Look for other processes that use the disk.',
@@ -172,6 +229,7 @@ function nodeFindings(node: NodeFigures, hasLeaders: boolean, faults: readonly F
   }
   if (stalled > STALLED_MAX) {
     warn(
+      'writes-stall',
       `Writes wait for compaction on node ${id}`,
       `In the last second, for ${Math.round(stalled * 100)} % of the time.`,
       'Write more slowly, or raise HOLDFAST_COMPACTION_BYTES_PER_SECOND where it is set.',
@@ -188,6 +246,7 @@ function gatewayFindings({ gateways, unknownOutcomes }: ClusterPicture): readonl
   const findings: Finding[] = gateways
     .filter(({ isUp }) => !isUp)
     .map(({ url }) => ({
+      kind: 'gateway-down',
       level: gateways.some(({ isUp }) => isUp) ? 'warning' : 'critical',
       title: `The gateway ${url} does not respond`,
       effect: 'Requests over HTTP have to go to another gateway.',
@@ -195,6 +254,7 @@ function gatewayFindings({ gateways, unknownOutcomes }: ClusterPicture): readonl
     }));
   if (unknownOutcomes > 0) {
     findings.push({
+      kind: 'unknown-outcomes',
       level: 'note',
       title: `${unknownOutcomes} ${unknownOutcomes === 1 ? 'request' : 'requests'} ended with an unknown outcome in the last minute`,
       effect: 'They may have been applied. Clients with an idempotency key can repeat them safely.',
@@ -208,6 +268,7 @@ function versionFindings(nodes: readonly NodeFigures[]): readonly Finding[] {
   if (versions.size < 2) return [];
   return [
     {
+      kind: 'mixed-versions',
       level: 'note',
       title: `Nodes run different versions: ${[...versions].toSorted().join(', ')}`,
       effect: 'This is normal while they are replaced one by one. New features wait for the last one.',

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Backlog } from './backlog-findings.ts';
 import { type ClusterPicture, judgeHealth } from './health-verdict.ts';
-import type { NodeFigures, NodeRates, RangeRow } from './messages.ts';
+import type { NodeFigures, NodeRates, RangeRow } from '../dashboard/messages.ts';
 
 const activity: NodeRates = {
   readsPerSecond: 0,
@@ -24,13 +24,23 @@ function node(id: number, change: Partial<NodeFigures> = {}): NodeFigures {
 const range = (id: number, leader: number): RangeRow => [id, leader, 3, 0, 0, 0, 0, 0, '', [], []];
 const down = { state: 'down', ready: false } as const;
 
-const NO_BACKLOG = { queues: [], isComplete: true, producers: [], webhookFailuresMs: [], warningMs: 300_000 };
+const NO_BACKLOG = {
+  queues: [],
+  troubled: [],
+  isComplete: true,
+  producers: [],
+  webhookFailuresMs: new Map(),
+  warningMs: 300_000,
+};
 
 function verdict(picture: Partial<ClusterPicture>) {
   const ranges = [range(1, 1), range(2, 1)];
   return judgeHealth({
     nodes: [node(1), node(2), node(3)],
     ranges,
+    atMs: 0,
+    reports: [],
+    backups: { stoppedSchedules: [] },
     gateways: [],
     faults: [],
     backlog: NO_BACKLOG,
@@ -136,7 +146,12 @@ describe('the verdict on a cluster', () => {
 
 describe('the verdict on asynchronous work', () => {
   const EMPTY = { name: 'q', ready: 0, delayed: 0, blocked: 0, inFlight: 0, dead: 0 };
-  const judge = (backlog: Partial<Backlog>) => verdict({ backlog: { ...NO_BACKLOG, ...backlog } });
+  const keyspace = { id: 7, name: 'shop' };
+  const judge = ({ queues = [], ...backlog }: Partial<Backlog>) =>
+    verdict({
+      backlog: { ...NO_BACKLOG, ...backlog, queues: queues.map((figures) => ({ keyspace, figures })) },
+    });
+  const stopped = { subject: { type: 'schedule', keyspace, name: 'daily' }, trouble: 'failed' } as const;
 
   it('is degraded while 118 events have waited for 13 minutes', () => {
     const late = { ...EMPTY, ready: 100, blocked: 18, delayed: 5, oldestAgeMs: 13.5 * 60_000 };
@@ -146,7 +161,7 @@ describe('the verdict on asynchronous work', () => {
         {
           title: '1 queue has a backlog of 118 messages',
           effect: 'The oldest has waited for 13 minutes.',
-          view: 'queues',
+          subjects: [{ type: 'queue', keyspace, name: 'q', state: 'ready' }],
         },
       ],
     });
@@ -154,10 +169,22 @@ describe('the verdict on asynchronous work', () => {
 
   it.each<[string, Partial<Backlog>]>([
     ['2 queues have 3 dead letters', { queues: [1, 0, 2].map((dead) => ({ ...EMPTY, dead })) }],
-    ['1 webhook has delivered nothing for 3 hours', { webhookFailuresMs: [1000, 3 * 3_600_000] }],
+    [
+      '1 webhook has delivered nothing for 3 hours',
+      {
+        webhookFailuresMs: new Map([
+          ['a/b', 1000],
+          ['a/c', 3 * 3_600_000],
+        ]),
+      },
+    ],
     ['A change feed is 5 minutes behind', { producers: [{ kind: 'feed', failed: 0, lagMs: 300_001 }] }],
     ['1 change feed has been paused', { producers: [{ kind: 'feed', failed: 0, paused: 1, lagMs: 0 }] }],
-    ['2 schedules have failed', { producers: [{ kind: 'schedule', failed: 2, lagMs: 0 }] }],
+    // The other one is that of a job.
+    [
+      '1 schedule has failed',
+      { troubled: [stopped], producers: [{ kind: 'schedule', failed: 2, lagMs: 0 }] },
+    ],
     ['A DynamoDB stream is 2 days behind', { producers: [{ kind: 'log', failed: 1, lagMs: 2e8 }] }],
   ])('warns: %s', (title, backlog) => {
     expect(judge(backlog)).toMatchObject({ health: 'degraded', findings: [{ title }] });
@@ -166,10 +193,25 @@ describe('the verdict on asynchronous work', () => {
   it('is healthy with a deep queue, and with waits up to the threshold', () => {
     const queues = [{ ...EMPTY, ready: 1e6, delayed: 1e6, oldestAgeMs: 300_000 }];
     const producers = [{ kind: 'feed', failed: 0, lagMs: 300_000 }];
-    expect(judge({ queues, producers, webhookFailuresMs: [300_000] })).toEqual(verdict({}));
+    expect(judge({ queues, producers, webhookFailuresMs: new Map([['a/b', 300_000]]) })).toEqual(verdict({}));
   });
 
   it('says when it does not know all queues', () => {
     expect(judge({ isComplete: false }).summary).toMatch(/\. Some queues have not been checked$/);
   });
+});
+
+it.each<[string, Partial<ClusterPicture>]>([
+  ['backup-failed', { backups: { stoppedSchedules: [], backupFailure: 'no space' } }],
+  ['backup-log-behind', { backups: { stoppedSchedules: [], logLagMs: 300_001 } }],
+  ['certificate', { atMs: 99, reports: [{ id: 1, ranges: [], security: { certificateExpiresAtMs: 100 } }] }],
+  ['replica-stopped', { reports: [{ id: 1, ranges: [{ id: 2, stopped: { index: 3 } }], security: {} }] }],
+])('is not healthy with the finding %s', (kind, picture) => {
+  const { health, findings } = verdict(picture);
+  expect(findings).toMatchObject([{ kind }]);
+  expect(health).not.toBe('healthy');
+});
+
+it('says when it has not read the state of the backups', () => {
+  expect(verdict({ backups: undefined }).summary).toMatch(/\. Backups have not been checked$/);
 });

@@ -1,23 +1,21 @@
 import type { NodeActivity } from '@holdfast/service';
-import type { Finding, QueueFigures } from './messages.ts';
+import type { MeasuredQueue, QueueSurvey, SurveyedProducer } from '../dashboard/queue-monitor.ts';
+import type { Finding, Subject } from './verdict.ts';
 
 /** By default, work that has waited for longer is reported, in milliseconds. `HoldfastFeedBehind` has the same threshold. */
 export const BACKLOG_WARNING_MS_DEFAULT = 5 * 60 * 1000;
 
 /** The asynchronous work of a cluster. */
-export interface Backlog {
-  readonly queues: readonly QueueFigures[];
-  /** Whether `queues` has all of them. */
-  readonly isComplete: boolean;
+export interface Backlog extends QueueSurvey {
   /** As the leader of `meta` reports them. */
   readonly producers: NonNullable<NodeActivity['producers']>;
-  /** For each webhook whose requests all fail, for how long, in milliseconds. */
-  readonly webhookFailuresMs: readonly number[];
+  /** For each webhook whose requests all fail, by `keyspace/queue`: for how long, in milliseconds. */
+  readonly webhookFailuresMs: ReadonlyMap<string, number>;
   /** Work that has waited for longer is reported, in milliseconds. */
   readonly warningMs: number;
 }
 
-interface ProducerKind extends Pick<Finding, 'view'> {
+interface ProducerKind {
   readonly noun: string;
   readonly late: Pick<Finding, 'effect' | 'advice'>;
   readonly failed?: Pick<Finding, 'effect' | 'advice'>;
@@ -33,7 +31,6 @@ const PAUSED = {
 const PRODUCER_KINDS: Readonly<Record<string, ProducerKind | undefined>> = {
   feed: {
     noun: 'change feed',
-    view: 'feeds',
     late: {
       effect: 'Its events arrive late, and it fails at its maximum lag.',
       advice: 'If it is blocked, its queue is full: start or add workers.',
@@ -45,12 +42,10 @@ const PRODUCER_KINDS: Readonly<Record<string, ProducerKind | undefined>> = {
   },
   schedule: {
     noun: 'schedule',
-    view: 'queues',
     late: { effect: 'Its messages are not enqueued on time.', advice: SEE_LOG },
     failed: {
-      effect: 'It enqueues no further messages, or starts no further jobs, such as backups.',
-      advice:
-        'Put a failed schedule again with a valid API key, or delete it. Schedules of jobs are listed under Jobs.',
+      effect: 'It enqueues no further messages.',
+      advice: 'Put a failed schedule again with a valid API key, or delete it.',
     },
   },
   log: {
@@ -60,10 +55,7 @@ const PRODUCER_KINDS: Readonly<Record<string, ProducerKind | undefined>> = {
   },
 };
 
-/**
- * Warns of work that has waited for too long, or that has stopped and waits for a person. The findings have only counts, because
- * the role `monitor` may not see the names of keyspaces and queues.
- */
+/** Warns of work that has waited for too long, or that has stopped and waits for a person. */
 export function backlogFindings(backlog: Backlog): readonly Finding[] {
   return [...queueFindings(backlog), ...webhookFindings(backlog), ...producerFindings(backlog)].map(
     (finding) => ({ level: 'warning', ...finding }),
@@ -73,56 +65,79 @@ export function backlogFindings(backlog: Backlog): readonly Finding[] {
 type Warning = Omit<Finding, 'level'>;
 
 function* queueFindings({ queues, warningMs }: Backlog): Iterable<Warning> {
-  const late = queues.filter(({ oldestAgeMs = 0 }) => oldestAgeMs > warningMs);
+  const toAge = ({ figures }: MeasuredQueue): number => figures.oldestAgeMs ?? 0;
+  const late = queues.filter((queue) => toAge(queue) > warningMs).toSorted((a, b) => toAge(b) - toAge(a));
   if (late.length > 0) {
-    const oldestMs = Math.max(...late.map(({ oldestAgeMs = 0 }) => oldestAgeMs));
-    const waiting = late.reduce((sum, { ready, blocked }) => sum + ready + blocked, 0);
+    const waiting = late.reduce((sum, { figures }) => sum + figures.ready + figures.blocked, 0);
     yield {
+      kind: 'queue-backlog',
       title: `${have(late.length, 'queue')} a backlog of ${quantity(waiting, 'message')}`,
-      effect: `The oldest has waited for ${formatDuration(oldestMs)}.`,
+      effect: `The oldest has waited for ${formatDuration(Math.max(...late.map(toAge)))}.`,
       advice: 'Start or add workers, or resume a paused webhook.',
-      view: 'queues',
+      subjects: aboutQueues(late, 'ready'),
     };
   }
-  const failed = queues.filter(({ dead }) => dead > 0);
+  const failed = queues.filter(({ figures }) => figures.dead > 0);
   if (failed.length > 0) {
-    const letters = failed.reduce((sum, { dead }) => sum + dead, 0);
+    const letters = failed.reduce((sum, { figures }) => sum + figures.dead, 0);
     yield {
+      kind: 'dead-letters',
       title: `${have(failed.length, 'queue')} ${quantity(letters, 'dead letter')}`,
       effect:
         'A dead letter is not delivered again, and that of a feed holds back the later events of its key.',
       advice: 'Correct the cause, and then redrive or discard them.',
-      view: 'queues',
+      subjects: aboutQueues(failed, 'dead'),
     };
   }
 }
 
-function* webhookFindings({ webhookFailuresMs, warningMs }: Backlog): Iterable<Warning> {
-  const failing = webhookFailuresMs.filter((ms) => ms > warningMs);
-  if (failing.length === 0) return;
+function* webhookFindings({ queues, webhookFailuresMs, warningMs }: Backlog): Iterable<Warning> {
+  const failing = new Map([...webhookFailuresMs].filter(([, ms]) => ms > warningMs));
+  if (failing.size === 0) return;
   yield {
-    title: `${have(failing.length, 'webhook')} delivered nothing for ${formatDuration(Math.min(...failing))}`,
+    kind: 'webhook-failing',
+    title: `${have(failing.size, 'webhook')} delivered nothing for ${formatDuration(Math.min(...failing.values()))}`,
     effect: 'All requests fail, and messages become dead letters after their last attempt.',
     advice: 'The delayed messages of the queue show the last error.',
-    view: 'queues',
+    subjects: aboutQueues(
+      queues.filter(({ keyspace, figures }) => failing.has(`${keyspace.name}/${figures.name}`)),
+      'delayed',
+    ),
   };
 }
 
-function* producerFindings({ producers, warningMs }: Backlog): Iterable<Warning> {
-  for (const { kind, failed, paused = 0, lagMs } of producers) {
+function aboutQueues(queues: readonly MeasuredQueue[], state: NonNullable<Subject['state']>): Subject[] {
+  return queues.map(({ keyspace: { id, name }, figures }) => ({
+    type: 'queue',
+    keyspace: { id, name },
+    name: figures.name,
+    state,
+  }));
+}
+
+function* producerFindings({ producers, troubled, warningMs }: Backlog): Iterable<Warning> {
+  for (const { kind, failed: counted, paused = 0, lagMs } of producers) {
     const known = PRODUCER_KINDS[kind];
     if (known === undefined) continue;
-    const { noun, view } = known;
+    const { noun } = known;
+    const about = (trouble: SurveyedProducer['trouble']): Pick<Required<Finding>, 'kind' | 'subjects'> => ({
+      kind: `${kind}-${trouble}`,
+      subjects: troubled.flatMap((one) =>
+        one.subject.type === kind && one.trouble === trouble ? one.subject : [],
+      ),
+    });
+    // The nodes also count the schedules of jobs, which have a finding of their own.
+    const failed = kind === 'schedule' ? Math.min(counted, about('failed').subjects.length) : counted;
     if (failed > 0 && known.failed !== undefined)
-      yield { title: `${have(failed, noun)} failed`, ...known.failed, view };
-    if (paused > 0) yield { title: `${have(paused, noun)} been paused`, ...PAUSED, view };
+      yield { title: `${have(failed, noun)} failed`, ...known.failed, ...about('failed') };
+    if (paused > 0) yield { title: `${have(paused, noun)} been paused`, ...PAUSED, ...about('paused') };
     if (lagMs > warningMs)
-      yield { title: `A ${noun} is ${formatDuration(lagMs)} behind`, ...known.late, view };
+      yield { title: `A ${noun} is ${formatDuration(lagMs)} behind`, ...known.late, ...about('behind') };
   }
 }
 
 /** `1 queue has`, `2 queues have`. */
-function have(count: number, noun: string): string {
+export function have(count: number, noun: string): string {
   return `${quantity(count, noun)} ${count === 1 ? 'has' : 'have'}`;
 }
 

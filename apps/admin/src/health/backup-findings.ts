@@ -1,0 +1,74 @@
+import { have } from './backlog-findings.ts';
+import type { Finding } from './verdict.ts';
+
+/** The lag of the log backup that is reported, in milliseconds. `HoldfastBackupLogBehind` has the same threshold. */
+const LOG_LAG_MS_MAX = 300_000;
+
+/** What protects the data of a cluster against accidents. */
+export interface BackupState {
+  /** Why the last job of each kind has failed, unless it has succeeded. */
+  readonly backupFailure?: string | undefined;
+  readonly drillFailure?: string | undefined;
+  /** Why no backup can be restored, although one was made. */
+  readonly loss?: string | undefined;
+  readonly logLagMs?: number | undefined;
+  readonly stoppedSchedules: readonly { readonly name: string; readonly failure: string }[];
+}
+
+export function* findBackupProblems(state: BackupState): Iterable<Finding> {
+  const { backupFailure, drillFailure, loss, logLagMs = 0, stoppedSchedules } = state;
+  const about = (reason?: string): Pick<Finding, 'level' | 'subjects'> => ({
+    level: 'warning',
+    subjects: [{ type: 'backups', name: 'Backups', reason }],
+  });
+  if (loss !== undefined) {
+    yield {
+      ...about(loss),
+      kind: 'backups-lost',
+      title: 'The backups of this cluster cannot be found',
+      effect: 'Nothing can be restored.',
+      advice: 'Check the place that HOLDFAST_BACKUP_TO names, or make a new backup.',
+    };
+  }
+  if (backupFailure !== undefined) {
+    yield {
+      ...about(backupFailure),
+      kind: 'backup-failed',
+      title: 'The last backup has failed',
+      effect: 'No backup has the changes since the one before it.',
+      advice: 'Correct the cause, and make a backup.',
+    };
+  }
+  if (drillFailure !== undefined) {
+    yield {
+      ...about(drillFailure),
+      kind: 'drill-failed',
+      title: 'The last restore drill has failed',
+      effect: 'A restore may fail too.',
+      advice: 'Make a full backup, and test it.',
+    };
+  }
+  if (logLagMs > LOG_LAG_MS_MAX) {
+    yield {
+      ...about(),
+      kind: 'backup-log-behind',
+      title: `The log backup is ${Math.floor(logLagMs / 60_000)} minutes behind`,
+      effect: 'Later changes cannot be restored.',
+      advice: 'The log of the admin app has the cause.',
+    };
+  }
+  if (stoppedSchedules.length > 0) {
+    yield {
+      kind: 'job-schedule-stopped',
+      level: 'warning',
+      title: `${have(stoppedSchedules.length, 'job schedule')} stopped`,
+      effect: 'It starts no further jobs, such as backups.',
+      advice: 'Correct the cause and set the schedule again, or delete it.',
+      subjects: stoppedSchedules.map(({ name, failure }) => ({
+        type: 'job-schedule',
+        name,
+        reason: failure,
+      })),
+    };
+  }
+}

@@ -125,12 +125,21 @@ function printStates(states: readonly MigrationState[], json: boolean, output: O
   output.line(columns(['migration', 'state', 'applied'], rows));
 }
 
-function describeState({ state, changed, restored = [], onRequest, todo, progress }: MigrationState): string {
+function describeState({
+  state,
+  changed,
+  restored = [],
+  onRequest,
+  todo,
+  progress,
+  failure,
+}: MigrationState): string {
   return [
     state === 'in_doubt' ? `in doubt (${restored.join(', ')})` : state,
     progress !== undefined && `${formatCount(changed ?? 0, 'row')} changed`,
     onRequest === true && state !== 'applied' && 'on request',
     todo === true && 'has a gap',
+    failure !== undefined && 'failed',
   ]
     .filter((part) => part !== false)
     .join(', ');

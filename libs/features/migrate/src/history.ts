@@ -35,6 +35,8 @@ export interface MigrationRecord {
   readonly started_at?: string | undefined;
   /** Set when all statements are complete. */
   readonly applied_at?: string | undefined;
+  /** Why the last run has failed. The next write of a run removes it. */
+  readonly failure?: string | undefined;
 }
 
 /** The keyspaces that a statement writes or reads. */

@@ -22,6 +22,7 @@ import { findRestored, type KnownKeyspaces, remember } from './restores.ts';
 
 /** The interval at which the build of an index or the validation of a schema is polled, in milliseconds. */
 const POLL_MS = 250;
+const FAILURE_CHARS_MAX = 1000;
 
 /** The migration at which a run stands, with its record as it was last read or written. */
 interface Current {
@@ -65,7 +66,7 @@ export class MigrationRun {
     const { version, file, steps } = migration;
     const checkpoint = new GovernedRecord(this.#client, this.#state, version);
     const stored = await checkpoint.read();
-    const record = { version, statements: [], started_at: this.#now(), ...stored, file };
+    const record = { version, statements: [], started_at: this.#now(), ...stored, file, failure: undefined };
     const current: Current = { migration, checkpoint, record };
     for (let position = countApplied(record); position < steps.length; position++) {
       const { action } = steps[position];
@@ -78,7 +79,11 @@ export class MigrationRun {
         if (isLifecycle) await this.#watchKeyspaces([action.keyspace], action.keyspace);
         await this.#save(current, withStatement(current, position, { state: 'applied', changed }));
       } catch (cause) {
-        throw cause instanceof HoldfastError ? locate(cause, current, position) : cause;
+        if (!(cause instanceof HoldfastError)) throw cause;
+        const error = locate(cause, current, position);
+        // The caller needs the error of the statement, whatever becomes of its record.
+        await this.#recordFailure(current, error).catch(() => undefined);
+        throw error;
       }
       await this.#options.pace?.();
     }
@@ -166,6 +171,15 @@ export class MigrationRun {
       throw error;
     }
     return undefined;
+  }
+
+  /** An interruption is no failure, and its run may no longer have the lock. */
+  async #recordFailure({ checkpoint, record }: Current, error: HoldfastError): Promise<void> {
+    if (error.retryable || error.code === 'HF_CANCELLED' || error.code === 'HF_LOCK_NOT_HELD') return;
+    this.#checkStop();
+    // A batch whose response was lost may have advanced the row.
+    const stored = (await checkpoint.read()) ?? record;
+    await checkpoint.save({ ...stored, failure: error.message.slice(0, FAILURE_CHARS_MAX) });
   }
 
   async #save(current: Current, record: MigrationRecord): Promise<void> {

@@ -20,7 +20,17 @@ export function listEntries(migrations: readonly Migration[], history: History):
   const files = new Map(migrations.map((one) => [one.version, one]));
   const begun = history.records.filter(({ statements }) => statements.length > 0);
   const records = new Map(begun.map((one) => [one.version, one]));
-  const named = new Map([...begun, ...migrations].map(({ version, file }) => [version, file]));
+  // Such a migration has failed before it had any effect. Once a later one has begun, its file was removed.
+  const failed = history.records.filter(
+    ({ version, statements, failure }) =>
+      failure !== undefined && statements.length === 0 && version > (begun.at(-1)?.version ?? -1),
+  );
+  const named = new Map(
+    [...begun, ...(migrations.length === 0 ? failed : migrations)].map(({ version, file }) => [
+      version,
+      file,
+    ]),
+  );
   return [...named]
     .sort(([a], [b]) => a - b)
     .map(([version, file]): Entry => {
@@ -31,7 +41,10 @@ export function listEntries(migrations: readonly Migration[], history: History):
       ];
       const used = new Set(effects.flatMap(listUsedKeyspaces));
       const restored = [...new Set([history.keyspace, ...used])].filter((name) => history.restored.has(name));
-      const state = toState({ ...migration, version, file }, record);
+      const state = {
+        ...toState({ ...migration, version, file }, record),
+        ...toFailure(failed.find((one) => one.version === version)),
+      };
       return {
         migration,
         record,
@@ -58,7 +71,11 @@ export function toState(
   if (appliedAt !== undefined) return { ...ofFile, state: 'applied', startedAt, appliedAt, changed };
   const { scanned = 0, total = 0 } = statements.at(-1)?.progress ?? {};
   const progress = { statement: statements.length, scanned, total };
-  return { ...ofFile, state: 'partial', startedAt, changed, progress };
+  return { ...ofFile, state: 'partial', startedAt, changed, progress, ...toFailure(record) };
+}
+
+function toFailure(record: MigrationRecord | undefined): Pick<MigrationState, 'failure'> {
+  return typeof record?.failure === 'string' ? { failure: record.failure } : {};
 }
 
 /**

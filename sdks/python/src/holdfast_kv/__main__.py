@@ -180,6 +180,7 @@ def _describe_state(one: Migration) -> str:
         f"{one.changed} rows changed" if one.progress else "",
         "on request" if one.on_request and one.state != "applied" else "",
         "has a gap" if one.todo else "",
+        "failed" if one.failure else "",
     ]
     return ", ".join(filter(None, parts))
 

@@ -1,6 +1,6 @@
-import type { Migration } from '@holdfast/transport/http-api';
+import type { GetLockResult, Migration } from '@holdfast/transport/http-api';
 import { keyspacePath } from '../api/action.ts';
-import { useResource } from '../api/resource.ts';
+import { readJson, useResource } from '../api/resource.ts';
 import { dateTime, NOTHING } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
 import { Loaded, Panel } from '../parts/page.tsx';
@@ -18,11 +18,17 @@ interface History {
 export function MigrationPanel({ keyspace }: { readonly keyspace: string }) {
   const path = `${keyspacePath(keyspace)}/migrations`;
   const count = useResource<History>(path).data?.migrations.length ?? 0;
-  return keyspace === DEFAULT_KEYSPACE || count > 0 ? <HistoryPanel path={path} /> : null;
+  return keyspace === DEFAULT_KEYSPACE || count > 0 ? <HistoryPanel keyspace={keyspace} path={path} /> : null;
 }
 
-function HistoryPanel({ path }: { readonly path: string }) {
+function HistoryPanel({ keyspace, path }: { readonly keyspace: string; readonly path: string }) {
   const history = useResource<History>(path, { pollMs: POLL_MS });
+  const isComplete = history.data?.migrations.every(({ state }) => state === 'applied') ?? true;
+  const lock = useResource<GetLockResult | undefined>(`${keyspacePath(keyspace)}/locks/migrate`, {
+    pollMs: POLL_MS,
+    version: String(isComplete),
+    read: async (lockPath, abort) => (isComplete ? undefined : readJson(lockPath, abort)),
+  }).data;
   return (
     <Panel
       title="Migrations"
@@ -37,7 +43,11 @@ function HistoryPanel({ path }: { readonly path: string }) {
             empty="No migration has begun."
             columns={[
               { title: 'File', cell: ({ file }) => file },
-              { title: 'State', kind: 'wrap', cell: (migration) => <MigrationState {...migration} /> },
+              {
+                title: 'State',
+                kind: 'wrap',
+                cell: (migration) => <MigrationState {...migration} lock={lock} />,
+              },
               {
                 title: 'Rows changed',
                 kind: 'number',
@@ -53,12 +63,26 @@ function HistoryPanel({ path }: { readonly path: string }) {
   );
 }
 
-function MigrationState({ state, progress, restored = [] }: Migration) {
+function MigrationState({
+  state,
+  progress,
+  restored = [],
+  failure,
+  lock,
+}: Migration & { readonly lock: GetLockResult | undefined }) {
   if (state === 'in_doubt') {
     return (
       <>
         <Icon name="critical" /> in doubt for the data of {restored.join(', ')}. Mark it with{' '}
         <code>holdfast migrate resolve</code>.
+      </>
+    );
+  }
+  const isRunning = lock !== undefined && lock.holders.length > 0;
+  if (failure !== undefined) {
+    return (
+      <>
+        <Icon name="critical" /> {isRunning ? 'running again, after this failure' : 'failed'}: {failure}
       </>
     );
   }
@@ -70,10 +94,17 @@ function MigrationState({ state, progress, restored = [] }: Migration) {
     );
   }
   const { statement, scanned, total } = progress;
+  if (lock !== undefined && !isRunning) {
+    return (
+      <>
+        <Icon name="warning" /> interrupted at statement {statement}. The next run continues there.
+      </>
+    );
+  }
   return (
     <>
       {total > 0 ? <progress value={scanned} max={total} aria-label="Progress" /> : <Icon name="note" />}{' '}
-      running or interrupted at statement {statement}
+      {isRunning ? 'running' : 'incomplete'} at statement {statement}
     </>
   );
 }

@@ -83,5 +83,6 @@ export const migrationSchema = z.object({
     })
     .optional()
     .describe('Only of a migration that has begun and is not complete.'),
+  failure: z.string().optional().describe('The error of its last run, until another run makes progress.'),
   restored: z.array(z.string()).optional().describe('The keyspaces because of which it is in doubt.'),
 });

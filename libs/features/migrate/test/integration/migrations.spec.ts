@@ -266,6 +266,24 @@ it('names the code of a failed statement once', async () => {
   });
 });
 
+it.each([
+  ['its first batch', 'k0', 'pending'],
+  ['a later batch', 'k1400', 'partial'],
+])('keeps the reason of a failure in %s until a run succeeds', async (_, key, state) => {
+  const world = new World();
+  const list = () => listMigrations(world.client, [], { keyspace: 'migrations' });
+  await world.run(async () => {
+    await world.fill();
+    await world.client.keyspace('t').set(key, {});
+    await expect(world.migrate(INCREMENT)).rejects.toThrow(key);
+    expect(await list()).toMatchObject([{ state, failure: expect.stringContaining(`the row "${key}"`) }]);
+    await world.client.keyspace('t').set(key, { n: 0 });
+    await world.migrate(INCREMENT);
+    expect(await list()).toMatchObject([{ state: 'applied' }]);
+    expect((await list())[0]).not.toHaveProperty('failure');
+  });
+});
+
 it('applies keyspaces, indexes, schemas and statements once, in the order of their numbers', async () => {
   const world = new World();
   const { client } = world;

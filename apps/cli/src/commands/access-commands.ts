@@ -136,8 +136,9 @@ function formatTable(keys: readonly ApiKey[]): string {
   return columns(
     ['id', 'name', 'tenant', 'state', 'grants', 'expires', 'created by', 'last used'],
     keys.map(({ id, name, tenant, state, grants: granted, expires_at: expires = 'never', ...key }) => {
-      const texts = granted.map(({ role, keyspace, prefix }) =>
-        [role, keyspace, prefix].join(':').replace(/:$/, ''),
+      const texts = granted.map(
+        ({ role, keyspace, prefix, ended }) =>
+          [role, keyspace, prefix].join(':').replace(/:$/, '') + (ended === true ? ' (ended)' : ''),
       );
       return [
         id,

@@ -90,23 +90,36 @@ function KeyTable({ keys }: { readonly keys: readonly ApiKey[] }) {
           cell: ({ grants }) =>
             grants.map((grant, i) => (
               <p key={i}>
-                <code>{formatGrant(grant)}</code>
+                {grant.ended === true ? (
+                  <>
+                    <s>{formatGrant(grant)}</s> ended with its keyspace
+                  </>
+                ) : (
+                  <code>{formatGrant(grant)}</code>
+                )}
               </p>
             )),
         },
         {
           title: 'State',
-          cell: ({ state }) => (
-            <>
-              <Icon name={state === 'active' ? 'healthy' : 'note'} /> {state}
-            </>
-          ),
+          cell: (key) => <KeyState {...key} />,
         },
         { title: 'Last used', cell: ({ last_used_at: at }) => (at === undefined ? 'never' : ago(at)) },
         { title: 'Expires', cell: ({ expires_at: at }) => (at === undefined ? 'never' : dateTime(at)) },
         { title: 'Actions', kind: 'actions', cell: (key) => <KeyActions {...key} /> },
       ]}
     />
+  );
+}
+
+function KeyState({ state, grants }: ApiKey) {
+  const ended = grants.filter((grant) => grant.ended === true).length;
+  const isImpaired = state === 'active' && ended > 0;
+  return (
+    <>
+      <Icon name={isImpaired ? 'warning' : state === 'active' ? 'healthy' : 'note'} />{' '}
+      {isImpaired && ended === grants.length ? 'without grants' : state}
+    </>
   );
 }
 

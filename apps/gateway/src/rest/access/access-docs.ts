@@ -3,8 +3,13 @@ import { type Json, toJsonSchema, text } from '@holdfast/http/openapi';
 
 export const TIME: Json = { type: 'string', format: 'date-time' };
 export const DAY: Json = { type: 'string', format: 'date' };
-const { grants: GRANTS, limits: LIMITS } = (toJsonSchema(newApiKeySchema, 'output') as { properties: Json })
-  .properties;
+const { grants: GRANTS, limits: LIMITS } = (
+  toJsonSchema(newApiKeySchema, 'output') as {
+    properties: { grants: { items: { properties: Json } }; limits: Json };
+  }
+).properties;
+const GRANT = GRANTS.items;
+const ENDED: Json = { type: 'boolean', description: 'Its keyspace was deleted, so it allows nothing.' };
 export const TOKEN_GRANTS = toJsonSchema(newTokenSchema.shape.grants, 'output');
 
 const API_KEY: Json = {
@@ -17,7 +22,7 @@ const API_KEY: Json = {
     name: text,
     tenant: text,
     state: { type: 'string', enum: ['active', 'expired', 'revoked'] },
-    grants: GRANTS,
+    grants: { ...GRANTS, items: { ...GRANT, properties: { ...GRANT.properties, ended: ENDED } } },
     limits: LIMITS,
     created_at: TIME,
     created_by: { type: 'string', description: 'The id of the principal that has created the key.' },

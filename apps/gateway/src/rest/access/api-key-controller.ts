@@ -96,7 +96,7 @@ export class ApiKeyController {
     const records = await apiKeys.store.list(after, limit + 1);
     const page = records.slice(0, limit);
     return {
-      keys: await Promise.all(page.map((record) => this.#withLastUse(apiKeys, record))),
+      keys: await this.#describeAll(apiKeys, page),
       ...(records.length > limit ? { next: page.at(-1)?.id } : {}),
     };
   }
@@ -113,7 +113,7 @@ export class ApiKeyController {
     const { apiKeys } = client.asAdministrator();
     const record = await apiKeys.store.find(known(id));
     if (record === undefined) throw new HoldfastError('HF_NOT_FOUND');
-    return this.#withLastUse(apiKeys, record);
+    return (await this.#describeAll(apiKeys, [record]))[0];
   }
 
   /** Revokes a key: for this gateway immediately, for others within five seconds. */
@@ -167,15 +167,29 @@ export class ApiKeyController {
     return { ...describeApiKey(record, nowMs), key: token };
   }
 
+  async #describeAll(
+    apiKeys: Administration['apiKeys'],
+    records: readonly ApiKeyRecord[],
+  ): Promise<Record<string, unknown>[]> {
+    const ended = await apiKeys.store.findEndedGrants(records);
+    return Promise.all(records.map((record, i) => this.#withLastUse(apiKeys, record, ended[i])));
+  }
+
   /** The uses at this gateway are known at once, and those at others after a minute. */
   async #withLastUse(
     apiKeys: Administration['apiKeys'],
     record: ApiKeyRecord,
+    ended: readonly boolean[],
   ): Promise<Record<string, unknown>> {
     const times = [apiKeys.ring.uses.get(record.id), await apiKeys.store.findLastUse(record.id)].filter(
       (ms) => ms !== undefined,
     );
-    return describeApiKey(record, this.clock.wallMs(), times.length === 0 ? undefined : Math.max(...times));
+    return describeApiKey(
+      record,
+      this.clock.wallMs(),
+      times.length === 0 ? undefined : Math.max(...times),
+      ended,
+    );
   }
 }
 

@@ -578,6 +578,8 @@ export type Migration = {
         /** The number of all keys when it began; 0 unless it runs in batches. */
         readonly total: number;
     } | undefined;
+    /** The error of its last run, until another run makes progress. */
+    readonly failure?: string | undefined;
     /** The keyspaces because of which it is in doubt. */
     readonly restored?: ReadonlyArray<string> | undefined;
 };
@@ -627,6 +629,8 @@ export type ApiKey = {
         readonly keyspace: string;
         /** Only keys that begin with this. Default "". */
         readonly prefix: string;
+        /** Its keyspace was deleted, so it allows nothing. */
+        readonly ended?: boolean | undefined;
     }>;
     readonly limits: {
         readonly requestsPerSecond?: number | undefined;

@@ -112,11 +112,12 @@ export function toPrincipal({ id, tenant, grants, limits, expiresAtMs }: ApiKeyR
   return { id, tenant: tenantOfApiKey(tenant), grants: grants.map(toGrant), limits, expiresAtMs };
 }
 
-/** The visible part of a record, without its digest. */
+/** The visible part of a record, without its digest. @param ended for each grant, whether its keyspace has been deleted */
 export function describeApiKey(
   record: ApiKeyRecord,
   nowMs: number,
   usedAtMs?: number,
+  ended: readonly boolean[] = [],
 ): Record<string, unknown> {
   const { id, name, tenant, grants, limits, createdAtMs, expiresAtMs, revokedAtMs } = record;
   const overlapEndsAtMs = Math.max(...(record.replaced ?? []).map(({ endsAtMs }) => endsAtMs));
@@ -127,7 +128,12 @@ export function describeApiKey(
     name,
     tenant,
     state,
-    grants: grants.map(({ role, keyspace, prefix }) => ({ role, keyspace, prefix })),
+    grants: grants.map(({ role, keyspace, prefix }, i) => ({
+      role,
+      keyspace,
+      prefix,
+      ...(ended[i] && { ended: true }),
+    })),
     limits,
     created_at: isoTime(createdAtMs),
     ...(record.createdBy === undefined ? {} : { created_by: record.createdBy }),

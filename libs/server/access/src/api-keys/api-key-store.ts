@@ -2,7 +2,7 @@ import { API_KEY_PREFIX } from '@holdfast/catalog';
 import type { TokenDigest } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import { type ApiKeyRecord, apiKeyRecordSchema, rotateRecord, type Rotation } from './api-key-record.ts';
-import { boundGrants } from '../grants/bound-grants.ts';
+import { boundGrants, findEndedGrants } from '../grants/bound-grants.ts';
 import { EndedTokens } from '../cluster/ended-tokens.ts';
 import type { SystemRecord, SystemRecords } from '../cluster/system-records.ts';
 
@@ -27,6 +27,12 @@ export class ApiKeyStore {
   async create(record: ApiKeyRecord): Promise<void> {
     const grants = await boundGrants(this.#records, record.grants);
     await this.#records.put(API_KEY_PREFIX + record.id, { ...record, grants }, { expect: 'absent' });
+  }
+
+  /** For each key, whether each of its grants has ended with its keyspace. */
+  findEndedGrants(keys: readonly ApiKeyRecord[]): Promise<readonly (readonly boolean[])[]> {
+    const hasEnded = findEndedGrants(this.#records);
+    return Promise.all(keys.map(({ grants }) => Promise.all(grants.map(hasEnded))));
   }
 
   async find(id: string): Promise<ApiKeyRecord | undefined> {

@@ -20,7 +20,7 @@ GET_API_KEY: Shape = {
     "name": str,
     "tenant": str,
     "state": str,
-    "grants": [{"role": str, "keyspace": str, "prefix": str}],
+    "grants": [{"role": str, "keyspace": str, "prefix": str, "ended?": bool}],
     "limits": {"requestsPerSecond?": object, "bytesPerSecond?": object, "watchers?": int},
     "created_at": str,
     "created_by?": str,
@@ -297,6 +297,7 @@ LIST_MIGRATIONS: Shape = {
             "applied_at?": str,
             "changed?": int,
             "progress?": {"statement": int, "scanned": int, "total": int},
+            "failure?": str,
             "restored?": [str],
         }
     ]

@@ -127,6 +127,10 @@ class Migration:
     """
     Only of a migration that has begun and is not complete.
     """
+    failure: str | None = None
+    """
+    The error of its last run, until another run makes progress.
+    """
     restored: list[str] | None = None
     """
     The keyspaces because of which it is in doubt.

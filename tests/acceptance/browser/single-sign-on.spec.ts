@@ -87,6 +87,22 @@ describe('single sign-on, in a browser', skipIf(CHROMIUM === undefined, 'needs C
     await expect.poll(() => status(`${cluster.gatewayUrl}/v1/cluster`)).toBe(401);
   });
 
+  it('keeps a draft when the session ends, by signing in again in another window', async () => {
+    await cluster.http.put('draft', 'old');
+    await using page = await signIn('ada', '?view=data&keyspace=default&key=draft');
+    await press(page, 'Edit');
+    await page.getByRole('textbox', { name: 'Value', exact: true }).fill('new');
+    await send(`${cluster.adminUrl}/auth/session`, await readToken(page), { method: 'DELETE', body: '{}' });
+    await seen(page, 'Your unsaved changes are kept.');
+    // The provider has forgotten the person too.
+    await page.context().clearCookies();
+    const [window] = await Promise.all([page.waitForEvent('popup'), press(page, 'Use single sign-on')]);
+    await window.getByLabel('Name').fill('ada');
+    await press(window, 'Continue');
+    await press(page, 'Save');
+    await expect.poll(async () => (await cluster.http.get('draft')).body.toString()).toBe('new');
+  });
+
   it('shows a monitor the cluster and its gateways, but no key and no value', async () => {
     await using page = await signIn('grace');
     await seen(page, 'All 3 nodes serve, and every range has a leader');

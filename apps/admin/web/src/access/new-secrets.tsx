@@ -29,7 +29,7 @@ export function SecretLayer() {
   if (shown === undefined) return null;
   const forget = (): void => void (created.value = created.value.filter((one) => one !== shown));
   return (
-    <Modal key={shown.text} title={shown.title} onClose={forget}>
+    <Modal outlastsSignIn key={shown.text} title={shown.title} onClose={forget}>
       {shown.about}
       <div class="secret">
         <Copyable label={shown.label} text={shown.text} />

@@ -45,6 +45,7 @@ function describeProblem({ title, detail, code, conflict }: Problem): string {
     const row = conflict.key === undefined ? 'Another row' : `The row ${conflict.key}`;
     return `${row} already has this value, which the unique index ${conflict.index} allows only once.`;
   }
+  if (code === 'HF_UNAUTHENTICATED' && detail === undefined) return 'Your sign-in had ended. Try again.';
   if (code === 'HF_FORBIDDEN' && detail === undefined)
     return 'Your grants do not allow this. Ask an administrator for a role that covers it.';
   return [title, detail].filter((part) => part !== undefined).join(': ');

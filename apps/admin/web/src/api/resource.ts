@@ -1,6 +1,10 @@
 import { signal, useSignal } from '@preact/signals';
 import { useEffect } from 'preact/hooks';
 import { describeError, request } from './request.ts';
+import { isRefused } from './session.ts';
+
+/** A read that takes longer replaces its figures by an error, in milliseconds. */
+const READ_MS_MAX = 30_000;
 
 /** Incremented after each change by this page, so that everything on display is read again. */
 export const changes = signal(0);
@@ -53,13 +57,19 @@ export function useResource<T>(path: string, options: ResourceOptions<T> = {}): 
     const abort = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;
     const poll = (): void => {
-      if (pollMs !== undefined) timer = setTimeout(() => (document.hidden ? poll() : void load()), pollMs);
+      if (pollMs !== undefined)
+        timer = setTimeout(() => (document.hidden || isRefused.peek() ? poll() : void load()), pollMs);
     };
     const load = async (): Promise<void> => {
+      // The read continues, because its result can still be of use.
+      const late = setTimeout(() => {
+        if (!abort.signal.aborted) loaded.value = { problem: 'The admin app has not responded yet.', path };
+      }, READ_MS_MAX);
       const next = await read(path, abort.signal).then(
         (data) => ({ data }),
         (error: unknown) => ({ problem: describeError(error) }),
       );
+      clearTimeout(late);
       if (abort.signal.aborted) return;
       loaded.value = { ...next, path };
       poll();

@@ -1,27 +1,36 @@
 import { effect, signal } from '@preact/signals';
 import type { CallerRights } from '../../../src/dashboard/messages.ts';
+import { hasDrafts } from '../parts/drafts.ts';
 import { hasRole, type Role } from './grants.ts';
 import { request } from './request.ts';
+import { changes } from './resource.ts';
 import { isRefused, key } from './session.ts';
 
 const RETRY_MS = 1000;
 
-/** Undefined until the rights of the current key are known. */
+/** Undefined until the rights of a key are known. They outlast a rejection, because the views with their drafts need them. */
 export const caller = signal<CallerRights | undefined>(undefined);
+/** The key was rejected, and no other one has been accepted since. */
+export const isLockedOut = signal(false);
 
 /** Loads the rights of each key that signs in. */
 export function followCaller(): void {
   effect(() => {
-    void key.value;
-    caller.value = undefined;
+    const isSignedOut = key.value === '';
     // After a rejection, wait for the next sign-in.
-    if (isRefused.value) return undefined;
+    if (isRefused.value) {
+      isLockedOut.value = true;
+      return undefined;
+    }
+    if (isSignedOut || !hasDrafts()) caller.value = undefined;
     const abort = new AbortController();
     let timer: ReturnType<typeof setTimeout> | undefined;
     const load = async (): Promise<void> => {
       try {
         const response = await request('v1/dashboard/caller', { signal: abort.signal });
         caller.value = (await response.json()) as CallerRights;
+        if (isLockedOut.peek()) changes.value++;
+        isLockedOut.value = false;
       } catch {
         if (!abort.signal.aborted) timer = setTimeout(() => void load(), RETRY_MS);
       }

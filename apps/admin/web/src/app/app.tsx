@@ -3,8 +3,7 @@ import { ApiKeysView } from '../access/api-keys-view.tsx';
 import { AuditView } from '../access/audit-view.tsx';
 import { SecretLayer } from '../access/new-secrets.tsx';
 import { UsageView } from '../access/usage-view.tsx';
-import { caller, mayCluster } from '../api/rights.ts';
-import { isRefused } from '../api/session.ts';
+import { caller, isLockedOut, mayCluster } from '../api/rights.ts';
 import { BackupsView } from '../backups/backups-view.tsx';
 import { FeedsView } from '../coordination/feeds-view.tsx';
 import { LocksView } from '../coordination/locks-view.tsx';
@@ -58,7 +57,13 @@ const UNTITLED: readonly View[] = ['ranges', 'heatmap', 'data', 'query'];
 export function App() {
   return (
     <>
-      {isRefused.value ? <SignIn /> : <Console />}
+      {(!isLockedOut.value || caller.value !== undefined) && (
+        // It stays mounted, so that its drafts survive the next sign-in.
+        <div hidden={isLockedOut.value}>
+          <Console />
+        </div>
+      )}
+      {isLockedOut.value && <SignIn />}
       {/* A secret cannot be shown again, so it stays even if the user's key stops working. */}
       <SecretLayer />
     </>

@@ -7,7 +7,7 @@ import { LISTED_VIEWS } from './views.ts';
 export const helpIsOpen = signal(false);
 
 export const SHORTCUTS: readonly (readonly [keys: string, effect: string])[] = [
-  ['1 … 9', 'overview, ranges, heatmap, data, query, keyspaces, queues, locks, backups'],
+  ['1 … 9', 'overview, ranges, heatmap, data, query, keyspaces, queues, locks, feeds'],
   ['[  ]', 'show a shorter or a longer time'],
   ['L', 'back to now'],
   ['/', 'search in this view'],

@@ -1,11 +1,12 @@
 import { useEffect, useState } from 'preact/hooks';
-import { isWellFormed, key, signIn, user } from '../api/session.ts';
-import { beginSingleSignOn, hasSingleSignOn, signInFailure } from '../api/single-sign-on.ts';
+import { isRefused, isWellFormed, key, signIn, user } from '../api/session.ts';
+import { hasSingleSignOn, signInFailure, signOn } from '../api/single-sign-on.ts';
+import { hasDrafts } from '../parts/drafts.ts';
 import { Problem } from '../parts/page.tsx';
 import { Mark } from './mark.tsx';
 
 function describeRefusal(): string {
-  if (key.value === '') return '';
+  if (key.value === '' || !isRefused.value) return '';
   if (user.value !== undefined) return `The session of ${user.value} has ended. Sign in again.`;
   return isWellFormed(key.value)
     ? 'This key is not accepted. It may be incomplete, expired or revoked.'
@@ -27,10 +28,11 @@ export function SignIn() {
         <Mark />
         <h1>Holdfast</h1>
         {hasProvider && (
-          <button type="button" class="primary" onClick={() => void beginSingleSignOn()}>
+          <button type="button" class="primary" onClick={() => void signOn()}>
             Use single sign-on
           </button>
         )}
+        {hasDrafts() && <p>Your unsaved changes are kept. Sign in to continue with them.</p>}
         <Problem text={signInFailure.value} />
         <label for="key">API key</label>
         <input

@@ -1,4 +1,5 @@
 import { describeError, RequestError } from '../api/request.ts';
+import { findValueKind, isStrong } from '../keyspaces/keyspaces.ts';
 import { describeDuplicate } from './describe-duplicate.ts';
 import { readValues, staleKeys, type StoredValue, writeValue } from './gateway.ts';
 import type { KeyName } from './key-name.ts';
@@ -24,13 +25,16 @@ export function toVersion({ bytes, contentType, revision }: StoredValue): Versio
 }
 
 /**
- * Saves the user's changes and keeps those of other writers. Every write is conditional on the revision that it was merged with.
+ * Saves the user's changes and keeps those of other writers. In a strong keyspace, every write is conditional on the revision that it
+ * was merged with. A leaderless one has no conditions, so the row is read just before it is written.
  *
  * @returns the conflicts that have prevented it @throws RequestError
  */
 export async function saveEdit(edit: Edit, resolution?: Resolution): Promise<readonly Conflict[]> {
   const { keyspace, key, before, mine } = edit;
-  if (edit.isApproximate !== true && (await writeIfUnchanged(edit, mine))) return [];
+  const hasConditions = isStrong(keyspace);
+  const detectsChanges = hasConditions || findValueKind(keyspace) === 'concurrent';
+  if (detectsChanges && edit.isApproximate !== true && (await writeIfUnchanged(edit, mine))) return [];
   staleKeys.add(key.base64url);
   for (let merges = 0; merges < MERGES_MAX; merges++) {
     const values = await readValues(keyspace, key).catch((error: unknown) => {
@@ -41,8 +45,8 @@ export async function saveEdit(edit: Edit, resolution?: Resolution): Promise<rea
     if (conflicts.length > 0 || merged === undefined) return conflicts;
     // A deleted row has no expiry to keep.
     const ttl = stored === undefined && mine.ttl === 'keep' ? '' : mine.ttl;
-    if (await writeIfUnchanged(edit, { ...mine, ...merged, ttl, ifRevision: stored?.revision ?? '0' }))
-      return [];
+    const ifRevision = hasConditions ? (stored?.revision ?? '0') : undefined;
+    if (await writeIfUnchanged(edit, { ...mine, ...merged, ttl, ifRevision })) return [];
   }
   throw notSaved('other writers keep changing this row. Save again.');
 }

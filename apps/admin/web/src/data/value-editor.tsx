@@ -53,7 +53,7 @@ interface ValueEditorProps {
   readonly onEnd: () => void;
 }
 
-/** Inserts or changes a row. In a strong keyspace, it keeps what other writers have changed meanwhile. */
+/** Inserts or changes a row. It keeps what other writers have changed meanwhile. */
 export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onEnd }: ValueEditorProps) {
   const key = useSignal(name?.text ?? '');
   const text = useSignal(
@@ -276,7 +276,7 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
 
 function describeLeaderlessWrite(keyspace: string, stored: StoredValue | undefined): string {
   if (findValueKind(keyspace) !== 'concurrent')
-    return 'This keyspace is leaderless: saving replaces any value that the key has by then.';
+    return 'This keyspace is leaderless: a write by someone else in the very moment of saving can be replaced.';
   return stored === undefined
     ? 'This keyspace keeps concurrent values: saving adds this value to any that the key has.'
     : 'Saving replaces all values that were shown for this key. Values that were written since then stay.';

@@ -3,6 +3,7 @@ import type { Keyspace as KeyspaceShape } from '@holdfast/transport/http-api';
 import { describeError, request, RequestError } from '../api/request.ts';
 import { changes, readAll, type Resource, useResource } from '../api/resource.ts';
 import { caller } from '../api/rights.ts';
+import { isRefused } from '../api/session.ts';
 import { view } from '../app/address.ts';
 
 const POLL_MS = 10_000;
@@ -36,7 +37,7 @@ export const keyspaces = signal<Resource<readonly Keyspace[]>>({});
 /** Reads the keyspaces for each view, after each change by this page, and periodically for changes by others. */
 export function followKeyspaces(): void {
   const polls = signal(0);
-  setInterval(() => document.hidden || polls.value++, POLL_MS);
+  setInterval(() => document.hidden || isRefused.peek() || polls.value++, POLL_MS);
   effect(() => {
     void [polls.value, changes.value, view.value];
     if (caller.value === undefined) {

@@ -107,6 +107,8 @@ export async function startAdmin(
     // Without either, gateways hide the names of webhooks.
     metricsToken: () => metricsTokens.current?.[0] ?? settings.rootKey?.[0],
     queues: new QueueMonitor(client, () => clock.monotonicMs()),
+    // The heatmap must also load during an outage.
+    listKeyspaces: () => client.keyspaceAdmin.listAll({ deadlineMs: 1000 }),
     backups: new BackupMonitor({
       ledger,
       backups: settings.backupTo === undefined ? undefined : backups,

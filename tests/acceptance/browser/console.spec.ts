@@ -360,7 +360,9 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await tab.page.getByRole('button', { name: 'degraded' }).click();
     await tab.seen('1 queue has 1 dead letter.');
     await tab.expectAccessible();
-    await tab.page.getByRole('link', { name: 'Open Queues' }).first().click();
+    await tab.page.getByRole('link', { name: 'default/mails' }).click();
+    await tab.row(LARGE, 'mailbox full').waitFor();
+    await tab.navigate('Queues');
     await tab.row('mails', 'default').getByRole('img', { name: 'Warning' }).waitFor();
     await tab.expectAccessible();
     await tab.page.getByRole('link', { name: 'mails' }).click();
@@ -494,6 +496,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
 
   it('creates and deletes a change feed', async () => {
     await tab.navigate('Feeds');
+    await tab.page.getByLabel('Keyspace', { exact: true }).selectOption('default');
     await tab.press('Create feed');
     await tab.fill({ Name: 'search', Queue: 'to-index', Prefix: 'books/' });
     await tab.press('Create');

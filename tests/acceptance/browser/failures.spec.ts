@@ -1,9 +1,11 @@
 import { renameSync, rmSync } from 'node:fs';
+import { hostname } from 'node:os';
 import { join } from 'node:path';
 import type { Browser, Locator } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
 import { LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
+import { connect } from '../../framework/patient-client.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 import { ConsolePage, replaceText } from './console-page.ts';
 
@@ -115,6 +117,54 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await tab.press('Replace it with mine');
       await stored('cell').toEqual({ a: 12, b: 3 });
     });
+
+    it('merges an edit in a leaderless keyspace, and shows its conflicts', async () => {
+      const name = `${keyspace}-leaderless`;
+      const row = `keyspaces/${name}/keys/k`;
+      await api('POST', 'keyspaces', { name, replication: { mode: 'leaderless' } });
+      await api('PUT', row, { a: 1, b: 1, c: 1 });
+      await tab.open(`?view=data&keyspace=${name}&key=k`);
+      await tab.press('Edit');
+      await field('a').fill('2');
+      await field('c').fill('2');
+      await api('PUT', row, { a: 1, b: 3, c: 3 });
+      await tab.press('Save');
+      await expectInView(conflict());
+      await tab.press('Keep the stored value');
+      await eventually(() => api('GET', row)).toEqual({ a: 2, b: 3, c: 3 });
+    });
+
+    it.each(['row', 'cell'])(
+      'keeps the draft of a %s across a new sign-in, and hides it until then',
+      async (kind) => {
+        const grants = [{ role: 'write', keyspace }];
+        const { id, key } = await api<{ id: string; key: string }>('POST', 'api-keys', {
+          tenant: 'shop',
+          grants,
+        });
+        await put(`revoked-${kind}`, { a: 11 });
+        await tab.press('Sign out');
+        await field('API key').fill(key);
+        await tab.press('Sign in');
+        await tab.page.getByRole('navigation').waitFor();
+        await tab.open(`?view=data&keyspace=${keyspace}&prefix=revoked-${kind}`);
+        if (kind === 'cell') await tab.page.getByRole('gridcell', { name: '11', exact: true }).dblclick();
+        else for (const name of ['revoked-row', 'Edit']) await tab.press(name);
+        await field('a').fill('12');
+        await api('DELETE', `api-keys/${id}`);
+        // A poll of the page can meet the rejection before this request does.
+        await field('a').evaluate((input) => input.closest('form').requestSubmit());
+        await expectInView(tab.page.getByText('Your unsaved changes are kept.'));
+        await field('API key').fill('wrong');
+        await Promise.all([tab.page.waitForResponse((one) => one.status() === 401), tab.press('Sign in')]);
+        expect(await field('a').isVisible()).toBe(false);
+        await tab.expectAccessible();
+        await field('API key').fill(cluster.rootKey);
+        await tab.press('Sign in');
+        await tab.press('Save');
+        await stored(`revoked-${kind}`).toEqual({ a: 12 });
+      },
+    );
 
     it('never replaces a row by saving an insert again', async () => {
       await put('taken', { a: 1 });
@@ -293,11 +343,16 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       try {
         await runJob('backup-drill', {}, 'failed');
         await tab.seen('There is no backup.');
+        await tab.seen('The backups of this cluster cannot be found');
       } finally {
         rmSync(backups, { recursive: true, force: true });
         renameSync(moved, backups);
       }
-      await tab.navigate('Backups');
+      const finding = tab.page.getByRole('listitem').filter({ hasText: 'The last restore drill has failed' });
+      await finding.getByRole('link', { name: 'Backups' }).click();
+      // The records of jobs end after 30 days.
+      await tab.page.route('**/v1/jobs?*', (route) => route.fulfill({ json: { jobs: [] } }));
+      await tab.page.reload();
       await expectInView(tab.page.getByText('The last restore drill failed'));
       expect(await tab.page.getByText('every row matched').count()).toBe(0);
     });
@@ -323,6 +378,12 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await attention.scrollIntoViewIfNeeded();
       await expectInView(attention.filter({ hasText: 'search' }));
       await tab.expectAccessible();
+      await tab.navigate('Overview');
+      await tab.page.getByRole('link', { name: `${name}/search` }).click();
+      await tab.row('search', 'a restore has replaced the keyspace').waitFor();
+      await tab.navigate('Feeds');
+      await tab.row('search', name, 'failed').waitFor();
+      await tab.expectAccessible();
     });
 
     it('names a backup schedule that has stopped', async () => {
@@ -338,8 +399,89 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       });
       expect(response.ok, await response.text()).toBe(true);
       await api('DELETE', `api-keys/${id}`);
-      await tab.seen(`The schedule ${keyspace} starts no backup jobs`);
+      const health = tab.page.getByRole('region', { name: 'Health' });
+      const link = health
+        .getByRole('listitem')
+        .filter({ hasText: 'job schedule' })
+        .getByRole('link', { name: keyspace });
+      await link.waitFor();
+      expect(await health.innerText()).not.toMatch(/schedules? ha\w+ failed/);
+      await link.click();
+      await expectInView(tab.row(keyspace, 'Stopped').getByRole('rowheader'));
     });
+
+    it('says who holds a lock and who waits for it, in the list of all keyspaces', async () => {
+      const grants = [{ role: 'write', keyspace }];
+      const { key } = await api<{ key: string }>('POST', 'api-keys', {
+        name: 'billing',
+        tenant: 'shop',
+        grants,
+      });
+      await using db = await connect(cluster.gatewayUrl, { token: key });
+      await using _held = await db.lock('invoices', { keyspace, ttlMs: WAIT_MS_MAX });
+      db.lock('invoices', { keyspace, holder: 'cron-2' }).catch(() => undefined);
+      await tab.navigate('Locks');
+      await tab
+        .row('invoices', keyspace, `${hostname()}:${process.pid} as billing`, 'cron-2', /asked .* ago/)
+        .waitFor();
+      await tab.expectAccessible();
+    });
+
+    it('names a busy queue in the heatmap, and leads to it', async () => {
+      await tab.open('?view=heatmap&kind=writes&last=1m');
+      const busy = tab.page.getByRole('button', { name: `${keyspace}: queue busy` });
+      await eventually(async () => {
+        await api('POST', `keyspaces/${keyspace}/queues/busy:enqueue`, { messages: [{ body: 1 }] });
+        return busy.count();
+      }).toBe(1);
+      await busy.click();
+      await tab.row('busy').getByRole('button', { name: 'Show messages of busy' }).waitFor();
+    });
+
+    it('keeps the columns of a statement in order, also those that the first row lacks', async () => {
+      await put('columns/1', { b: 1 });
+      await put('columns/2', { a: 1, b: 1 });
+      const query = `SELECT a, never, b FROM ${keyspace} WHERE _key LIKE 'columns/%'`;
+      await tab.open(`?view=query&q=${encodeURIComponent(query)}`);
+      await tab.press('Run');
+      await eventually(() => tab.page.getByRole('columnheader').allTextContents()).toEqual([
+        'a',
+        'never',
+        'b',
+      ]);
+    });
+
+    it('shows that a grant has ended with its keyspace, although the name is used again', async () => {
+      const name = `${keyspace}-gone`;
+      await api('POST', 'keyspaces', { name });
+      await api('POST', 'api-keys', { name, tenant: 'shop', grants: [{ role: 'read', keyspace: name }] });
+      await tab.navigate('API keys');
+      await tab.row(name, 'active').waitFor();
+      await api('DELETE', `keyspaces/${name}?confirm=${name}`);
+      await api('POST', 'keyspaces', { name });
+      await tab.row(name, 'ended with its keyspace', 'without grants').waitFor();
+      await tab.expectAccessible();
+    });
+
+    it('shows why a migration has failed', async () => {
+      const records = `${keyspace}-migrations`;
+      await api('POST', 'keyspaces', { name: `${keyspace}_prices` });
+      await api('PUT', `keyspaces/${keyspace}_prices/keys/tea`, { price: 1 });
+      const files = [
+        { name: '1_half.sql', text: `UPDATE ${keyspace}_prices SET price = price / 0 WHERE TRUE` },
+      ];
+      await expect(api('POST', `keyspaces/${records}/migrations`, { files })).rejects.toThrow('tea');
+      await tab.open(`?view=keyspaces&keyspace=${records}`);
+      await tab.row('1_half.sql', 'failed', 'the row "tea"').waitFor();
+      await tab.expectAccessible();
+    });
+
+    if (keyspace === 'phone')
+      it('does not cut off a command', async () => {
+        await edit('command', { text: 'long '.repeat(30) });
+        const command = tab.page.locator('.editor .copyable code').first();
+        expect(await command.evaluate((one) => one.scrollWidth <= one.clientWidth)).toBe(true);
+      });
 
     it('finds a refusal in the audit log by the name of its key', async () => {
       const name = `${keyspace}-refused`;
@@ -364,6 +506,24 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await tab.open(`?view=keyspaces&keyspace=${name}`);
       const listed = tab.page.getByRole('group', { name: 'Invalid rows' }).getByRole('link');
       await eventually(() => listed.allTextContents()).toEqual(['broken']);
+    });
+
+    it('lists only rows that are still invalid, also beyond one page of rows and of violations', async () => {
+      const name = `${keyspace}-large`;
+      await api('POST', 'keyspaces', { name });
+      await using db = await connect(cluster.gatewayUrl, { token: cluster.rootKey });
+      const rows = db.keyspace(name);
+      const fill = (prefix: string, length: number, value: object) =>
+        rows.setMany(Array.from({ length }, (_, i) => [prefix + String(i).padStart(3, '0'), value]));
+      await Promise.all([fill('a', 1, {}), fill('b', 10_100, { a: 1 }), fill('c', 102, {})]);
+      await api('PUT', `keyspaces/${name}/schema`, { required: ['a'] });
+      await eventually(() => api('GET', `keyspaces/${name}/schema`)).toMatchObject({ complete: true });
+      for (const key of ['a000', 'c000']) await rows.set(key, { a: 1 });
+      await tab.open(`?view=keyspaces&keyspace=${name}`);
+      const listed = tab.page.getByRole('group', { name: 'Invalid rows' }).getByRole('link');
+      expect(await listed.first().textContent()).toBe('c001');
+      await tab.press('Check further rows');
+      await eventually(() => listed.allTextContents()).toEqual(['c101']);
     });
 
     it.each(['Redrive', 'Discard'])('can %s a page of dead letters at once', async (verb) => {

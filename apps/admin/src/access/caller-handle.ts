@@ -22,14 +22,23 @@ import { listNames, type NamesRequest } from '@holdfast/coordination';
 import { compareBytes, EMPTY_BYTES, keyspaceId, utf8 } from '@holdfast/io';
 import { Checkpoint } from '@holdfast/transactions';
 import { HoldfastError, keyspaceNotFound, OpKind } from '@holdfast/wire';
-import type { LockFigures, NamedPage, QueueFigures, QueueRates } from '../dashboard/messages.ts';
+import type { Listed, NamedPage, QueueRates } from '../dashboard/messages.ts';
+import { listCoordinatedKeyspaces } from '../dashboard/queue-monitor.ts';
 
 const SYSTEM_KEYSPACE = keyspaceId(0);
 /** A checkpoint outlasts its last batch by 90 days, and the record of a job its end by 30. */
 const CHECKPOINT_TTL_MS = 90 * 86_400_000;
 /** Most names of one page. Each costs a further read. */
 const NAMES_MAX = 50;
+/** Most keyspaces that one page searches. */
+const KEYSPACES_MAX = 100;
 const LISTING_MS_MAX = 10_000;
+const ALL_KEYS = { start: EMPTY_BYTES, end: EMPTY_BYTES };
+
+interface Selection extends Pick<NamesRequest, 'prefix' | 'after'> {
+  readonly kind: NamesRequest['kind'] | 'feeds';
+  readonly limit?: number;
+}
 
 /** What only administrators of the cluster can use. None of it returns values. */
 export interface Maintenance extends Pick<DirectClient, 'replicas'> {
@@ -136,35 +145,59 @@ export class CallerHandle {
     return new Checkpoint({ execute }, SYSTEM_KEYSPACE, name, CHECKPOINT_TTL_MS);
   }
 
-  /** The queues, locks or elections of a keyspace with their state, for callers that may read all of it. */
+  /** The queues, locks, elections or feeds of a keyspace with their state, for callers that may read all of it. */
   async listCoordination(
     keyspaceName: string,
-    selection: Pick<NamesRequest, 'kind' | 'prefix' | 'after'>,
-    findRates: (keyspace: number, queue: string) => QueueRates | undefined,
-  ): Promise<NamedPage<QueueFigures | LockFigures>> {
+    { kind, limit = NAMES_MAX, ...selection }: Selection,
+    findRates?: (keyspace: number, queue: string) => QueueRates | undefined,
+  ): Promise<NamedPage<Listed>> {
     const { tenant } = this.caller;
     this.caller.permitInspection('read', keyspaceName);
     const found = await this.keyspaces.describe(keyspaceName);
     if (found.state !== 'active') throw keyspaceNotFound(keyspaceName);
     // A grant can be for an earlier keyspace of this name.
     const keyspace = this.caller.permitKeyspace('read', found);
+    const { coordination } = this.#client;
+    if (kind === 'feeds') {
+      // All feeds of a keyspace fit into one page.
+      const { feeds } = await coordination.listFeeds({ keyspace, ...selection }, { tenant });
+      return { items: feeds.map((feed) => ({ ...feed, keyspace: keyspaceName })) };
+    }
     const signal = AbortSignal.timeout(LISTING_MS_MAX);
     const { names, next } = await listNames((scan) => this.#client.execute({ ...scan, tenant }, signal), {
       ...selection,
+      kind,
       companion: companionName(found),
-      limit: NAMES_MAX,
+      limit,
     });
     this.#work.spendOperations(names.length / PER_OPERATION.returned);
-    const { coordination } = this.#client;
-    const isElection = selection.kind === 'elections';
-    const inspect = async (name: string): Promise<QueueFigures | LockFigures> => ({
+    const inspect = async (name: string): Promise<Listed> => ({
+      keyspace: keyspaceName,
       name,
-      ...(selection.kind === 'queues' && findRates(found.id, name)),
-      ...(await (selection.kind === 'queues'
+      ...(kind === 'queues' && findRates?.(found.id, name)),
+      ...(await (kind === 'queues'
         ? coordination.queueStats({ keyspace, name }, { tenant })
-        : coordination.inspectLock({ keyspace, name, isElection }, { tenant }))),
+        : coordination.inspectLock({ keyspace, name, isElection: kind === 'elections' }, { tenant }))),
     });
     return { items: await Promise.all(names.map(inspect)), next };
+  }
+
+  /** Likewise for all keyspaces that the caller may read. A position is the name of a keyspace, a slash, and the last name in it. */
+  async listAllCoordination({ after = '', ...selection }: Selection): Promise<NamedPage<Listed>> {
+    const [first = '', ...rest] = after.split('/');
+    const names = (await listCoordinatedKeyspaces(this.#client))
+      .filter((keyspace) => keyspace.name >= first && this.caller.mayRead(keyspace, ALL_KEYS))
+      .map(({ name }) => name)
+      .toSorted();
+    const items: Listed[] = [];
+    for (const [i, name] of names.entries()) {
+      if (i === KEYSPACES_MAX || items.length >= NAMES_MAX) return { items, next: `${name}/` };
+      const own = { after: (name === first && rest.join('/')) || undefined, limit: NAMES_MAX - items.length };
+      const { items: more, next } = await this.listCoordination(name, { ...selection, ...own });
+      items.push(...more);
+      if (next !== undefined) return { items, next: `${name}/${next}` };
+    }
+    return { items };
   }
 
   /**

@@ -16,15 +16,18 @@ const ALL_KEYS = { start: EMPTY_BYTES, end: EMPTY_BYTES };
 
 const name = z.string().max(NAME_BYTES_MAX);
 const selectionSchema = z.strictObject({
-  kind: z.enum(['queues', 'locks', 'elections']),
-  keyspace: z.string().min(1).max(KEYSPACE_NAME_BYTES_MAX),
+  kind: z.enum(['queues', 'locks', 'elections', 'feeds']),
+  keyspace: z.string().min(1).max(KEYSPACE_NAME_BYTES_MAX).optional(),
   prefix: name.default(''),
-  after: name.optional(),
+  after: z
+    .string()
+    .max(KEYSPACE_NAME_BYTES_MAX + 1 + NAME_BYTES_MAX)
+    .optional(),
 });
 
 const prefixSchema = selectionSchema.pick({ prefix: true });
 
-/** Queues, locks and elections. Only the page uses these routes, so they are not in the API document. */
+/** Queues, locks, elections and feeds. Only the page uses these routes, so they are not in the API document. */
 @Controller('v1/dashboard')
 export class CoordinationController {
   constructor(
@@ -32,7 +35,7 @@ export class CoordinationController {
     @Inject(CALLER_HANDLES) private readonly handles: CallerHandles | null,
   ) {}
 
-  /** One page of those of a keyspace, as they are now. */
+  /** One page of those of a keyspace, or of all keyspaces, as they are now. */
   @Get('coordination')
   @RequireToken()
   list(
@@ -41,9 +44,10 @@ export class CoordinationController {
   ): Promise<object> {
     if (this.handles === null) throw new HoldfastError('HF_UNSUPPORTED');
     const { queues } = this.dashboard.options;
-    return this.handles
-      .forRequest(request)
-      .listCoordination(keyspace, selection, (id, queue) => queues?.findRates(id, queue));
+    const handle = this.handles.forRequest(request);
+    return keyspace === undefined
+      ? handle.listAllCoordination(selection)
+      : handle.listCoordination(keyspace, selection, (id, queue) => queues?.findRates(id, queue));
   }
 
   /** The queues of all keyspaces that the caller may read, as they were last measured. It causes no work for the nodes. */

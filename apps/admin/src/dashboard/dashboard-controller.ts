@@ -62,16 +62,17 @@ export class DashboardController {
 
   @Get('heatmap')
   @RequireCluster('read')
-  heatmap(
+  async heatmap(
     @Req() request: FastifyRequest,
     @Query({ schema: windowSchema }) window: TimeWindow,
     @Query({ schema: kindSchema }) { kind }: z.output<typeof kindSchema>,
-  ): object {
+  ): Promise<object> {
+    const internal = await this.dashboard.readInternalKeyspaces();
     const nowMs = Date.now();
     const [fromMs, toMs] = 'lastMs' in window ? [nowMs - window.lastMs, nowMs] : [window.fromMs, window.toMs];
-    const options = { kind, fromMs, toMs, rowsMax: ROWS_MAX, columnsMax: COLUMNS_MAX };
+    const options = { kind, fromMs, toMs, rowsMax: ROWS_MAX, columnsMax: COLUMNS_MAX, internal };
     const heatmap = buildHeatmap(this.dashboard.options.collector.heat.columns, options);
-    // Its rows are sampled keys. The response does not wait for the names of their keyspaces, which need a majority of the nodes.
+    // Its rows are sampled keys. The response does not wait for the audit log, which needs a majority of the nodes.
     const ids = heatmap.rows.map(({ keyspace }) => keyspace);
     this.handles
       ?.forRequest(request)

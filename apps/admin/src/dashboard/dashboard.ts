@@ -1,12 +1,16 @@
+import type { KeyspaceInfo } from '@holdfast/client';
 import type { Collector } from './collector.ts';
 import { DashboardStreams } from './dashboard-stream.ts';
 import type { GatewayConnections } from './gateway-connections.ts';
+import { findInternal, type InternalKeyspace } from './internal-keys.ts';
 import type { QueueMonitor } from './queue-monitor.ts';
 
 export interface DashboardOptions {
   readonly collector: Collector;
   /** Absent without a connection to the nodes. */
   readonly queues?: QueueMonitor;
+  /** All keyspaces, also the internal ones. Absent without a connection to the nodes. */
+  readonly listKeyspaces?: () => Promise<readonly KeyspaceInfo[]>;
   /** Addresses of gateways, for the data browser. */
   readonly gateways: readonly string[];
   readonly connections: GatewayConnections;
@@ -18,10 +22,17 @@ export interface DashboardOptions {
 export class Dashboard {
   readonly options: DashboardOptions;
   readonly streams: DashboardStreams;
+  #keyspaces: readonly KeyspaceInfo[] = [];
 
   constructor(options: DashboardOptions) {
     this.options = options;
     this.streams = new DashboardStreams(options.collector);
+  }
+
+  /** Without a majority of the nodes, they are the last known ones. */
+  async readInternalKeyspaces(): Promise<ReadonlyMap<number, InternalKeyspace>> {
+    this.#keyspaces = (await this.options.listKeyspaces?.().catch(() => undefined)) ?? this.#keyspaces;
+    return findInternal(this.#keyspaces);
   }
 
   start(): void {

@@ -36,6 +36,23 @@ describe('the heatmap', () => {
     expect(buildHeatmap(history.columns, { ...options, kind: 'writes' }).rows).toEqual([]);
   });
 
+  it('has one row for all keys of a queue or a lock, with its name', () => {
+    history.add(
+      START,
+      heat(500, ['qmails\0e1', 'qmails\0d2', 'ljob/é\0\u00021', 'pfeed/search\0p', 'nfeed']),
+    );
+    const show = (owner: number | undefined) =>
+      buildHeatmap(history.columns, { ...options, internal: new Map([[1, { name: '_leases', owner }]]) });
+    const { rows, cells, columns } = show(7);
+    expect(rows.map(({ keyspace, first }, i) => [keyspace, first, cells[i * columns]])).toEqual([
+      [7, '(bookkeeping)', 10],
+      [7, 'lock job/é', 10],
+      [7, 'feed search', 10],
+      [7, 'queue mails', 20],
+    ]);
+    expect(show(undefined).rows).toMatchObject([{ first: '(leases)', isInternal: true }]);
+  });
+
   it('gives a hot key a row of its own, and shares the others', () => {
     const cold = Array.from({ length: 60 }, (_, i) => `user/${String(i).padStart(2, '0')}`);
     history.add(START, heat(10_000, [...cold, ...Array.from({ length: 60 }, () => 'user/30')]));

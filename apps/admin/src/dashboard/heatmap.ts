@@ -1,5 +1,6 @@
 import { HEAT_STEP_MS, type HeatColumn, type OperationKind } from './heat-history.ts';
 import { rounded } from './history.ts';
+import { type InternalKeyspace, nameObject, toObjectKey } from './internal-keys.ts';
 import type { Heatmap, HeatRow } from './messages.ts';
 
 /** Length of the family and the keyspace before a user key, in bytes. */
@@ -13,6 +14,8 @@ export interface HeatmapOptions {
   readonly toMs: number;
   readonly rowsMax: number;
   readonly columnsMax: number;
+  /** By their ids. */
+  readonly internal?: ReadonlyMap<number, InternalKeyspace>;
 }
 
 /**
@@ -20,14 +23,21 @@ export interface HeatmapOptions {
  * with more operations has its own row, so a hot key is clearly visible.
  */
 export function buildHeatmap(columns: readonly HeatColumn[], options: HeatmapOptions): Heatmap {
-  const { kind, fromMs, toMs, rowsMax, columnsMax } = options;
+  const { kind, fromMs, toMs, rowsMax, columnsMax, internal } = options;
+  const merge = ([key, operations]: KeyCount): KeyCount => {
+    const found = internal?.get(parseTreeKey(key).keyspace);
+    return [
+      found === undefined ? key : key.slice(0, PREFIX_BYTES) + toObjectKey(found, key.slice(PREFIX_BYTES)),
+      operations,
+    ];
+  };
   const merged = Math.max(1, Math.ceil((toMs - fromMs) / HEAT_STEP_MS / columnsMax));
   const stepMs = merged * HEAT_STEP_MS;
   const start = Math.floor(fromMs / stepMs) * stepMs;
   const count = Math.max(1, Math.ceil((toMs - start) / stepMs));
   const seen = columns
     .filter(({ atMs }) => atMs >= start && atMs < start + count * stepMs)
-    .map((column) => ({ atMs: column.atMs, keys: [...column[kind]].filter(isOfUsers) }));
+    .map((column) => ({ atMs: column.atMs, keys: [...column[kind]].filter(isOfUsers).map(merge) }));
   const rows = buildRows(
     seen.map(({ keys }) => keys),
     rowsMax,
@@ -44,7 +54,7 @@ export function buildHeatmap(columns: readonly HeatColumn[], options: HeatmapOpt
     fromMs: start,
     stepMs,
     columns: count,
-    rows: rows.map(described),
+    rows: rows.map((row) => describeRow(row, internal)),
     cells: Array.from(cells, rounded),
   };
 }
@@ -113,11 +123,16 @@ function rowAt(rows: readonly Keys[], key: string): number {
   return Math.max(0, low - 1);
 }
 
-function described({ first, last }: Keys): HeatRow {
+function describeRow(keys: Keys, internal: HeatmapOptions['internal']): HeatRow {
+  const [{ keyspace, key: first }, { key: last }] = [parseTreeKey(keys.first), parseTreeKey(keys.last)];
+  const found = internal?.get(keyspace);
+  if (found === undefined) return { keyspace, first, last };
+  const { owner = keyspace } = found;
   return {
-    keyspace: parseTreeKey(first).keyspace,
-    first: parseTreeKey(first).key,
-    last: parseTreeKey(last).key,
+    keyspace: owner,
+    first: nameObject(found, first),
+    last: nameObject(found, last),
+    isInternal: true,
   };
 }
 

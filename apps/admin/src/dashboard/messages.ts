@@ -123,6 +123,8 @@ export interface HeatRow {
   /** The first and last sampled key of the row; equal for a single key. */
   readonly first: string;
   readonly last: string;
+  /** These two are then no keys, but objects of the keyspace, such as `queue mails`, or parts of the cluster, such as `(leases)`. */
+  readonly isInternal?: true;
 }
 
 /** `GET /v1/dashboard/heatmap`. */
@@ -155,6 +157,12 @@ export interface NamedPage<T> {
   readonly next?: string | undefined;
 }
 
+/** What every item of such a page has, beside its state. */
+export interface Listed {
+  readonly keyspace: string;
+  readonly name: string;
+}
+
 /** Messages per second between the last two measurements of a queue; absent before the second one. */
 export interface QueueRates {
   readonly enqueuedPerSecond?: number | undefined;
@@ -185,18 +193,6 @@ export interface QueueList {
   readonly total: number;
   /** Whether all queues of the cluster have been measured. */
   readonly isComplete: boolean;
-}
-
-/** A lock or an election. */
-export interface LockFigures {
-  readonly name: string;
-  readonly holders: readonly {
-    readonly token: number;
-    readonly mode: string;
-    /** A JSON text. */
-    readonly value?: string | undefined;
-  }[];
-  readonly waiting: number;
 }
 
 /** `GET /v1/slow-queries` of a gateway. */

@@ -7,11 +7,11 @@ import type { BackupMonitor } from '../health/backup-monitor.ts';
 import type { Settings } from '../settings.ts';
 import { HttpClusterSource } from './cluster-reading.ts';
 import { Collector } from './collector.ts';
-import { Dashboard } from './dashboard.ts';
+import { Dashboard, type DashboardOptions } from './dashboard.ts';
 import { GatewayConnections } from './gateway-connections.ts';
 import type { QueueMonitor } from './queue-monitor.ts';
 
-interface DashboardParts {
+interface DashboardParts extends Required<Pick<DashboardOptions, 'listKeyspaces'>> {
   /** The current tokens that nodes accept from clients. */
   readonly tokens: () => readonly string[];
   /** The current token for the metrics of gateways. */
@@ -26,7 +26,7 @@ export function openDashboard(
   settings: Settings,
   nodes: NodeTargets,
   page: URL,
-  { tokens, metricsToken, queues, backups, log }: DashboardParts,
+  { tokens, metricsToken, queues, backups, listKeyspaces, log }: DashboardParts,
 ): Dashboard {
   const { gateways = [] } = settings;
   // They are followed for as long as the process runs.
@@ -41,5 +41,12 @@ export function openDashboard(
     Date.now,
     { queues, backups, warningMs: settings.backlogWarningMs },
   );
-  return new Dashboard({ collector, queues, gateways, connections, webDirectory: fileURLToPath(page) });
+  return new Dashboard({
+    collector,
+    queues,
+    listKeyspaces,
+    gateways,
+    connections,
+    webDirectory: fileURLToPath(page),
+  });
 }

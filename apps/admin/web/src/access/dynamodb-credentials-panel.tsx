@@ -6,9 +6,11 @@ import { Loaded, Panel } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
 
 const PATH = 'v1/gateway/dynamodb-credentials';
+const POLL_MS = 10_000;
 
 export function DynamoDbCredentialsPanel() {
   const list = useResource(PATH, {
+    pollMs: POLL_MS,
     read: (path, abort) => readAll<DynamoDbCredential>(path, 'credentials', abort),
   });
   return (

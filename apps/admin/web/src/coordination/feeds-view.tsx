@@ -1,18 +1,15 @@
-import type { GetFeedResult } from '@holdfast/transport/http-api';
+import type { FeedInfo } from '@holdfast/client';
+import type { Listed } from '../../../src/dashboard/messages.ts';
 import { OwnerField } from '../access/owner-field.tsx';
 import { keyspacePath } from '../api/action.ts';
-import { useResource } from '../api/resource.ts';
 import { may } from '../api/rights.ts';
 import { ActionButton } from '../parts/action-button.tsx';
-import { filter, toQuery } from '../parts/filters.tsx';
 import { Choice, Field, FormButton } from '../parts/form.tsx';
 import { count, duration } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
-import { Loaded, Page, Panel } from '../parts/page.tsx';
-import { Table } from '../parts/table.tsx';
-import { InKeyspace } from './named-list.tsx';
-
-const POLL_MS = 3000;
+import { Link, Page } from '../parts/page.tsx';
+import type { Column } from '../parts/table.tsx';
+import { InKeyspace, NamedList } from './named-list.tsx';
 
 const ICONS = {
   copying: 'note',
@@ -27,70 +24,64 @@ const FAILURES = {
   restored: 'a restore has replaced the keyspace',
 } as const;
 
-/** A feed in the response to `GET /v1/keyspaces/{keyspace}/feeds`. */
-type Feed = GetFeedResult;
+type Feed = Listed & FeedInfo;
 
 function feedPath(keyspace: string, name: string): string {
   return `${keyspacePath(keyspace)}/feeds/${encodeURIComponent(name)}`;
 }
 
+const COLUMNS: readonly Column<Feed>[] = [
+  { title: 'State', kind: 'wrap', cell: (feed) => <FeedState {...feed} /> },
+  {
+    title: 'Queue',
+    cell: ({ keyspace, queue }) => (
+      <Link view="queues" parameters={{ keyspace, prefix: queue, queue }}>
+        {queue}
+      </Link>
+    ),
+  },
+  { title: 'Prefix', kind: 'wrap', cell: ({ prefix }) => prefix !== '' && <code>{prefix}</code> },
+  { title: 'Condition', kind: 'wrap', cell: ({ where }) => where !== undefined && <code>{where}</code> },
+  { title: 'Events', kind: 'number', cell: ({ events }) => count(events) },
+  { title: 'Age of checkpoint', kind: 'number', cell: ({ lagMs }) => duration(lagMs / 1000) },
+  { title: 'Owner', kind: 'wrap', cell: ({ owner }) => owner?.id },
+  {
+    title: 'Actions',
+    kind: 'actions',
+    cell: (feed) =>
+      may('admin', feed.keyspace) && (
+        <>
+          {['paused', 'failed'].includes(feed.state) && <RestartFeed {...feed} />}
+          <DeleteFeed {...feed} />
+        </>
+      ),
+  },
+];
+
 export function FeedsView() {
   return (
     <Page title="Feeds" lead="A change feed adds a message to a queue for every change of a keyspace.">
-      <InKeyspace>{(keyspace) => <FeedList keyspace={keyspace} />}</InKeyspace>
+      <InKeyspace
+        all={
+          <NamedList
+            kind="feeds"
+            columns={COLUMNS}
+            empty="There is no matching feed. Choose a keyspace to create one."
+          />
+        }
+        tools={(keyspace) =>
+          keyspace !== undefined && may('admin', keyspace) && <CreateFeed keyspace={keyspace} />
+        }
+      >
+        {(keyspace) => (
+          <NamedList kind="feeds" keyspace={keyspace} columns={COLUMNS} empty="There is no matching feed." />
+        )}
+      </InKeyspace>
     </Page>
   );
 }
 
-/** All feeds of a keyspace fit into one page. */
-function FeedList({ keyspace }: { readonly keyspace: string }) {
-  const path = `${keyspacePath(keyspace)}/feeds?${toQuery({ prefix: filter('prefix') })}`;
-  const list = useResource<{ feeds: readonly Feed[] }>(path, { pollMs: POLL_MS });
-  const isAdmin = may('admin', keyspace);
-  return (
-    <Panel title={`Feeds of ${keyspace}`} actions={isAdmin && <CreateFeed keyspace={keyspace} />}>
-      <Loaded resource={list}>
-        {({ feeds }) => (
-          <Table
-            label="List of feeds"
-            rows={feeds}
-            idOf={({ name }) => name}
-            empty="There is no matching feed."
-            columns={[
-              { title: 'Name', cell: ({ name }) => name },
-              { title: 'Queue', cell: ({ queue }) => queue },
-              { title: 'Prefix', kind: 'wrap', cell: ({ prefix }) => prefix !== '' && <code>{prefix}</code> },
-              {
-                title: 'Condition',
-                kind: 'wrap',
-                cell: ({ where }) => where !== undefined && <code>{where}</code>,
-              },
-              { title: 'State', kind: 'wrap', cell: (feed) => <FeedState {...feed} /> },
-              { title: 'Events', kind: 'number', cell: ({ events }) => count(events) },
-              { title: 'Age of checkpoint', kind: 'number', cell: ({ lag_ms: ms }) => duration(ms / 1000) },
-              { title: 'Owner', kind: 'wrap', cell: ({ owner }) => owner?.id },
-              {
-                title: 'Actions',
-                kind: 'actions',
-                cell: (feed) =>
-                  isAdmin && (
-                    <>
-                      {['paused', 'failed'].includes(feed.state) && (
-                        <RestartFeed keyspace={keyspace} feed={feed} />
-                      )}
-                      <DeleteFeed keyspace={keyspace} feed={feed} />
-                    </>
-                  ),
-              },
-            ]}
-          />
-        )}
-      </Loaded>
-    </Panel>
-  );
-}
-
-function FeedState({ state, failure, pause_reason: pauseReason }: Feed) {
+function FeedState({ state, failure, pauseReason }: Feed) {
   return (
     <>
       <Icon name={ICONS[state]} /> {state}
@@ -101,13 +92,7 @@ function FeedState({ state, failure, pause_reason: pauseReason }: Feed) {
   );
 }
 
-function RestartFeed({
-  keyspace,
-  feed: { name, state, owner },
-}: {
-  readonly keyspace: string;
-  readonly feed: Feed;
-}) {
+function RestartFeed({ keyspace, name, state, owner }: Feed) {
   return (
     <FormButton
       button="Restart …"
@@ -134,7 +119,7 @@ function RestartFeed({
   );
 }
 
-function DeleteFeed({ keyspace, feed: { name, queue } }: { readonly keyspace: string; readonly feed: Feed }) {
+function DeleteFeed({ keyspace, name, queue }: Feed) {
   return (
     <ActionButton
       class="destroy"

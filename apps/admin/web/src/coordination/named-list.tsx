@@ -1,11 +1,12 @@
 import type { ComponentChildren } from 'preact';
-import type { NamedPage } from '../../../src/dashboard/messages.ts';
+import type { Listed, NamedPage } from '../../../src/dashboard/messages.ts';
 import { useResource } from '../api/resource.ts';
 import { may } from '../api/rights.ts';
-import { navigate } from '../app/address.ts';
+import { navigate, view } from '../app/address.ts';
 import { activeKeyspaces, keyspaces } from '../keyspaces/keyspaces.ts';
 import { filter, Pagination, toQuery } from '../parts/filters.tsx';
-import { Forbidden, Loaded } from '../parts/page.tsx';
+import { visibleText } from '../parts/format.ts';
+import { Forbidden, Link, Loaded } from '../parts/page.tsx';
 import { type Column, Table } from '../parts/table.tsx';
 
 const POLL_MS = 3000;
@@ -13,8 +14,8 @@ const POLL_MS = 3000;
 const ALL = '';
 
 interface InKeyspaceProps {
-  /** Further controls of the toolbar. */
-  readonly tools?: ComponentChildren;
+  /** Further controls of the toolbar. The keyspace is undefined while all are shown. */
+  readonly tools?: (keyspace: string | undefined) => ComponentChildren;
   /** The content for all keyspaces. With it, that choice exists and is the default. */
   readonly all?: ComponentChildren;
   readonly children: (keyspace: string) => ComponentChildren;
@@ -60,7 +61,7 @@ export function InKeyspace({ tools, all, children }: InKeyspaceProps) {
                   navigate({ ...reset, prefix: currentTarget.value || undefined }, { replace: true })
                 }
               />
-              {tools}
+              {tools?.(isAll ? undefined : keyspace)}
             </div>
             {isAll ? all : children(keyspace)}
           </>
@@ -70,18 +71,29 @@ export function InKeyspace({ tools, all, children }: InKeyspaceProps) {
   );
 }
 
+/** In a list of all keyspaces. */
+export const KEYSPACE: Column<Listed> = {
+  title: 'Keyspace',
+  cell: ({ keyspace }) => (
+    <Link view={view.value} parameters={{ keyspace, kind: filter('kind') }}>
+      {keyspace}
+    </Link>
+  ),
+};
+
 interface NamedListProps<T> {
-  readonly kind: 'queues' | 'locks' | 'elections';
-  readonly keyspace: string;
+  readonly kind: 'queues' | 'locks' | 'elections' | 'feeds';
+  /** Default: all that the user may read. */
+  readonly keyspace?: string | undefined;
   /** The columns after the name. */
   readonly columns: readonly Column<T>[];
   readonly empty: string;
 }
 
-export function NamedList<T extends { readonly name: string }>(props: NamedListProps<T>) {
+export function NamedList<T extends Pick<Listed, 'name'>>(props: NamedListProps<T>) {
   const { kind, keyspace, columns, empty } = props;
   const query = toQuery({ kind, keyspace, prefix: filter('prefix'), after: filter('after') });
-  const page = useResource<NamedPage<T>>(`v1/dashboard/coordination?${query}`, { pollMs: POLL_MS });
+  const page = useResource<NamedPage<T & Listed>>(`v1/dashboard/coordination?${query}`, { pollMs: POLL_MS });
   return (
     <div class="panel">
       <Loaded resource={page}>
@@ -90,9 +102,13 @@ export function NamedList<T extends { readonly name: string }>(props: NamedListP
             <Table
               label={`List of ${kind}`}
               rows={items}
-              idOf={({ name }) => name}
+              idOf={(item) => `${item.keyspace}/${item.name}`}
               empty={next === undefined ? empty : 'This page is empty, but there are further ones.'}
-              columns={[{ title: 'Name', cell: ({ name }) => name }, ...columns]}
+              columns={[
+                { title: 'Name', cell: ({ name }) => visibleText(name) },
+                ...(keyspace === undefined ? [KEYSPACE] : []),
+                ...columns,
+              ]}
             />
             <Pagination next={next} />
           </>

@@ -10,7 +10,7 @@ import { Icon } from '../parts/icon.tsx';
 import { Link, Loaded, Page } from '../parts/page.tsx';
 import { type Column, Table } from '../parts/table.tsx';
 import { MessagesPanel } from './messages-panel.tsx';
-import { InKeyspace, NamedList } from './named-list.tsx';
+import { InKeyspace, KEYSPACE, NamedList } from './named-list.tsx';
 import { SchedulesPanel } from './schedules-panel.tsx';
 import { WebhooksPanel } from './webhooks-panel.tsx';
 
@@ -66,14 +66,7 @@ const LINKS: readonly Column<ListedQueue>[] = [
       </Link>
     ),
   },
-  {
-    title: 'Keyspace',
-    cell: ({ keyspace }) => (
-      <Link view="queues" parameters={{ keyspace }}>
-        {keyspace}
-      </Link>
-    ),
-  },
+  KEYSPACE,
 ];
 
 /** The messages that are shown first. */

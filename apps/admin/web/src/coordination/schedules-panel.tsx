@@ -3,6 +3,7 @@ import { keyspacePath } from '../api/action.ts';
 import { readAll, useResource } from '../api/resource.ts';
 import { may } from '../api/rights.ts';
 import { ActionButton } from '../parts/action-button.tsx';
+import { filter } from '../parts/filters.tsx';
 import { dateTime, NOTHING } from '../parts/format.ts';
 import { Loaded, Panel } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
@@ -63,9 +64,13 @@ export function SchedulesPanel({ keyspace }: { readonly keyspace: string }) {
         {(rows) => (
           <Table
             label="List of schedules"
-            rows={rows}
+            rows={rows.filter(({ name }) => name.startsWith(filter('prefix') ?? ''))}
             idOf={({ name }) => name}
-            empty="This keyspace has no schedule. Create one with: holdfast schedule set"
+            empty={
+              rows.length > 0
+                ? 'There is no matching schedule.'
+                : 'This keyspace has no schedule. Create one with: holdfast schedule set'
+            }
             columns={[
               { title: 'Name', cell: ({ name }) => name },
               { title: 'Cron', cell: ({ cron }) => <code>{cron}</code> },
@@ -74,6 +79,7 @@ export function SchedulesPanel({ keyspace }: { readonly keyspace: string }) {
               { title: 'Last', cell: ({ last_at_ms: ms }) => (ms === undefined ? NOTHING : dateTime(ms)) },
               {
                 title: 'Next',
+                kind: 'wrap',
                 cell: ({ next_at_ms: ms, paused, failure }) =>
                   failure === undefined ? (paused ? 'Paused' : dateTime(ms)) : `Stopped: ${failure}`,
               },

@@ -12,6 +12,8 @@ import { Table } from '../parts/table.tsx';
 
 const FORMATS = { plain: 'Plain JSON', cloudevents: 'CloudEvents' } as const;
 
+const POLL_MS = 10_000;
+
 type Webhook = SetWebhookResult;
 
 function webhookPath(keyspace: string, queue: string): string {
@@ -44,7 +46,9 @@ function showNewSecret(result: unknown): void {
 
 /** The webhooks of a keyspace, for administrators of the cluster. */
 export function WebhooksPanel({ keyspace }: { readonly keyspace: string }) {
-  const page = useResource<{ readonly webhooks: readonly Webhook[] }>(`${keyspacePath(keyspace)}/webhooks`);
+  const page = useResource<{ readonly webhooks: readonly Webhook[] }>(`${keyspacePath(keyspace)}/webhooks`, {
+    pollMs: POLL_MS,
+  });
   const add = (
     <FormButton
       button="Add a webhook"

@@ -4,7 +4,8 @@ import type { Heatmap, HeatRow } from '../../../src/dashboard/messages.ts';
 import { request } from '../api/request.ts';
 import { navigate, parameters, show, timeQuery } from '../app/address.ts';
 import { paint } from '../app/theme.ts';
-import { keyspaceName } from '../keyspaces/keyspaces.ts';
+import type { View } from '../app/views.ts';
+import { findKeyspace, keyspaceName } from '../keyspaces/keyspaces.ts';
 import { heatAtMs } from '../live/live.ts';
 import { count, timeOfDay } from '../parts/format.ts';
 import { Term } from '../parts/term.tsx';
@@ -205,7 +206,11 @@ function Busiest({ map, kind }: { readonly map: Heatmap; readonly kind: string }
   );
 }
 
-function formatName({ keyspace, first, last }: HeatRow): string {
+function formatName({ keyspace, first, last, isInternal }: HeatRow): string {
+  if (isInternal === true) {
+    const owner = findKeyspace(keyspace)?.name;
+    return `${owner === undefined ? '' : `${owner}: `}${first}${first === last ? '' : ` … ${last}`}`;
+  }
   const name = `${keyspaceName(keyspace)}/${first}`;
   if (first === last) return name;
   // Both keys are mostly in the same folder, whose name is shown once.
@@ -213,7 +218,26 @@ function formatName({ keyspace, first, last }: HeatRow): string {
   return `${name} … ${last.slice(folder)}`;
 }
 
-function openRow({ keyspace, first, last }: HeatRow): void {
+/** The view of an object, by the first word of its name. */
+const OBJECT_VIEWS: Readonly<Record<string, View>> = {
+  queue: 'queues',
+  schedule: 'queues',
+  lock: 'locks',
+  election: 'locks',
+  feed: 'feeds',
+};
+
+function openObject({ keyspace, first, last }: HeatRow): void {
+  const [noun = '', ...words] = first.split(' ');
+  const view = OBJECT_VIEWS[noun];
+  const prefix = first === last ? words.join(' ').replace(/…$/, '') : undefined;
+  const kind = noun === 'election' ? 'elections' : undefined;
+  if (view !== undefined) show(view, { keyspace: keyspaceName(keyspace), prefix, kind });
+}
+
+function openRow(row: HeatRow): void {
+  if (row.isInternal === true) return openObject(row);
+  const { keyspace, first, last } = row;
   const isWhole = first === last && !first.endsWith('…');
   const start = first.replace(/…$/, '');
   const prefix = isWhole ? start : start.slice(0, commonLength(start, last));

@@ -1,8 +1,9 @@
 import { useResource } from '../api/resource.ts';
 import { caller } from '../api/rights.ts';
+import { filter } from '../parts/filters.tsx';
 import { Field, FormButton, Select } from '../parts/form.tsx';
 import type { FormValues } from '../parts/form-values.ts';
-import { Loaded, Page, Panel } from '../parts/page.tsx';
+import { Link, Loaded, Page, Panel } from '../parts/page.tsx';
 import { JobTable } from './job-table.tsx';
 import { type JobKind, startJob, useJobs, useSchedules } from './jobs.ts';
 import { emptyParameters, namesOfParameters } from './parameters-form.ts';
@@ -14,26 +15,44 @@ export function JobsView() {
   const planned = useSchedules();
   const { kinds = [] } = useResource<{ kinds: readonly JobKind[] }>('v1/job-kinds').data ?? {};
   const isAdmin = caller.value?.grants.some(({ role }) => role === 'admin') === true;
+  const chosen = filter('schedule');
+  const schedules = (
+    <Panel
+      title="Schedules"
+      actions={chosen !== undefined && <Link view="jobs">All jobs and schedules</Link>}
+    >
+      <Loaded resource={planned}>
+        {(data) => (
+          <ScheduleTable
+            schedules={data.schedules.filter(({ name }) => chosen === undefined || name === chosen)}
+            empty="There is no schedule that you may see."
+          />
+        )}
+      </Loaded>
+    </Panel>
+  );
   return (
     <Page
       title="Jobs"
       lead="Long operations run as jobs, which survive restarts. You see the jobs that your role could start."
       actions={isAdmin && kinds.length > 0 && <StartJob kinds={kinds} />}
     >
+      {chosen !== undefined && schedules}
       <Panel title="Recent jobs">
         <Loaded resource={list}>
           {({ jobs }) => (
-            <JobTable jobs={jobs} empty="No job that you may see has run in the last 30 days." />
+            <JobTable
+              jobs={jobs.filter(({ schedule }) => chosen === undefined || schedule === chosen)}
+              empty={
+                chosen === undefined
+                  ? 'No job that you may see has run in the last 30 days.'
+                  : 'None of the recent jobs is of this schedule.'
+              }
+            />
           )}
         </Loaded>
       </Panel>
-      <Panel title="Schedules">
-        <Loaded resource={planned}>
-          {({ schedules }) => (
-            <ScheduleTable schedules={schedules} empty="There is no schedule that you may see." />
-          )}
-        </Loaded>
-      </Panel>
+      {chosen === undefined && schedules}
     </Page>
   );
 }

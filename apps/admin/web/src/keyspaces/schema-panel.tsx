@@ -2,7 +2,7 @@ import { useSignal } from '@preact/signals';
 import { useMemo } from 'preact/hooks';
 import { gatewayUrl } from '../api/action.ts';
 import { describeChangeError, describeError, request } from '../api/request.ts';
-import { changes, useResource } from '../api/resource.ts';
+import { changes } from '../api/resource.ts';
 import { may } from '../api/rights.ts';
 import { indentedJson } from '../data/value-forms.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
@@ -12,10 +12,9 @@ import { useFreeze } from '../parts/freeze.ts';
 import { Icon } from '../parts/icon.tsx';
 import { useProblem } from '../parts/late-problems.tsx';
 import { Modal } from '../parts/modal.tsx';
-import { Facts, Link, Loaded, Panel, Problem } from '../parts/page.tsx';
+import { Facts, Loaded, Panel, Problem } from '../parts/page.tsx';
 import { curlLine } from '../parts/shell-lines.ts';
 import { Shell } from '../parts/shell.tsx';
-import { Table } from '../parts/table.tsx';
 import { rememberKeyspaces } from './keyspaces.ts';
 import {
   type CheckedRows,
@@ -26,12 +25,10 @@ import {
   useSchema,
 } from './schema.ts';
 import { SchemaTable } from './schema-table.tsx';
+import { CurrentViolations, Violations } from './violations.tsx';
 
 const POLL_MS = 3000;
-/** Each request checks up to 10,000 rows. */
-const VIOLATIONS_POLL_MS = 30_000;
 const FIRST_SCHEMA = '{"type":"object","properties":{},"required":[]}';
-const BINARY_KEY = 'base64url:';
 
 /** The JSON Schema of a strong keyspace, its state, and the rows that violate it. */
 export function SchemaPanel({ keyspace }: { readonly keyspace: string }) {
@@ -90,7 +87,9 @@ export function SchemaPanel({ keyspace }: { readonly keyspace: string }) {
                   ...(found.state !== 'valid' && { 'Rows checked': found.rows.toLocaleString('en') }),
                 }}
               />
-              {found.invalid_rows > 0 && <CurrentViolations keyspace={keyspace} validated={found} />}
+              {found.invalid_rows > 0 && (
+                <CurrentViolations key={found.version} keyspace={keyspace} validated={found} />
+              )}
               <SchemaTable text={found.text} />
             </>
           )
@@ -100,56 +99,6 @@ export function SchemaPanel({ keyspace }: { readonly keyspace: string }) {
         <SchemaEditor keyspace={keyspace} before={edited.value} onClose={() => (edited.value = undefined)} />
       )}
     </Panel>
-  );
-}
-
-/** The rows that are invalid now, if one request can tell. Otherwise, those that the last validation has found. */
-function CurrentViolations({
-  keyspace,
-  validated,
-}: {
-  readonly keyspace: string;
-  readonly validated: KeyspaceSchema;
-}) {
-  const { data, problem } = useResource<CheckedRows & { readonly next?: string }>(
-    `${schemaPath(keyspace)}/violations`,
-    {
-      pollMs: VIOLATIONS_POLL_MS,
-      version: `${validated.version} ${validated.invalid_rows}`,
-    },
-  );
-  if (data === undefined && problem === undefined) return null;
-  const checked = data === undefined || data.next !== undefined ? validated : data;
-  if (checked.violations.length === 0)
-    return <p class="empty">No row is invalid any more. Validate again to confirm it.</p>;
-  return <Violations keyspace={keyspace} checked={checked} />;
-}
-
-function Violations({ keyspace, checked }: { readonly keyspace: string; readonly checked: CheckedRows }) {
-  if (checked.violations.length === 0) return null;
-  const toAddress = (key: string) =>
-    key.startsWith(BINARY_KEY) ? { key64: key.slice(BINARY_KEY.length) } : { key };
-  return (
-    <div class="short-list">
-      <Table
-        label="Invalid rows"
-        rows={checked.violations}
-        idOf={({ key }) => key}
-        empty=""
-        columns={[
-          {
-            title: 'Invalid row',
-            cell: ({ key }) => (
-              <Link view="data" parameters={{ keyspace, ...toAddress(key) }}>
-                {key}
-              </Link>
-            ),
-          },
-          { title: 'Field', cell: ({ pointer }) => <code>{pointer || '(document)'}</code> },
-          { title: 'Problem', kind: 'wrap', cell: ({ message }) => message },
-        ]}
-      />
-    </div>
   );
 }
 

@@ -57,9 +57,9 @@ export function dateTime(time: string | number): string {
   return `${day} ${timeOfDay(date.getTime())}`;
 }
 
-/** `12 min ago`. @param time ISO 8601 */
-export function ago(time: string | undefined): string {
-  return time === undefined ? NOTHING : `${duration((Date.now() - Date.parse(time)) / 1000)} ago`;
+/** `12 min ago`. @param time ISO 8601, or milliseconds since 1970 */
+export function ago(time: string | number | undefined): string {
+  return time === undefined ? NOTHING : `${duration((Date.now() - new Date(time).getTime()) / 1000)} ago`;
 }
 
 /** `1 row`, `1,234 rows`. */

@@ -241,7 +241,7 @@ export function QueryView() {
   const save = (shown: StatementResult, format: 'csv' | 'json') =>
     attempt(async (aborted) => {
       const rows = await fetchAllRows(shown.statement, shown, aborted);
-      const names = /^\s*SELECT\s+\*\s+FROM\b/i.test(shown.statement) ? ['_key', '_value'] : [];
+      const names = shown.columns?.map(({ name }) => name) ?? [];
       if (format === 'json') {
         download('rows.json', 'application/json', toJson(rows));
         remarks.value = listOmissions(rows, names);

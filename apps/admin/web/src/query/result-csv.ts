@@ -9,7 +9,7 @@ export function toCsv(
   readonly text: string;
   readonly remarks: readonly string[];
 } {
-  const [plain, spread] = [toGrid(texts, false), toGrid(texts)];
+  const [plain, spread] = [toGrid(texts, names, false), toGrid(texts, names)];
   // An import would keep the prefix that tells a field from the columns `_key` and `_value`.
   const { columns, rows } = spread.columns.some((name) => name.startsWith('_value.')) ? plain : spread;
   const csv = new CsvWriter(columns);
@@ -22,8 +22,8 @@ export function toCsv(
 
 /** What an export of `SELECT *` lacks, in any format. @param names columns that the statement has, even if no row does */
 export function listOmissions(texts: readonly string[], names: readonly string[]): readonly string[] {
-  const { columns, rows } = toGrid(texts, false);
-  if ([...new Set([...names, ...columns])].join() !== '_key,_value') return [];
+  const { columns, rows } = toGrid(texts, names, false);
+  if (columns.join() !== '_key,_value') return [];
   const omitted = rows.filter(([, value]) => value === undefined).length;
   return omitted === 0
     ? []

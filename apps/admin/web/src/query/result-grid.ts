@@ -14,10 +14,11 @@ export interface Grid {
  * becomes a column.
  *
  * @param texts a JSON object for each row
+ * @param names the columns of the statement. A row lacks those whose values are missing
  */
-export function toGrid(texts: readonly string[], maySpread = true): Grid {
+export function toGrid(texts: readonly string[], names: readonly string[] = [], maySpread = true): Grid {
   const rows = texts.map((text) => splitMembers(text) ?? new Map<string, string>());
-  const plain = tabulate(rows);
+  const plain = tabulate(rows, names);
   if (!maySpread || plain.columns.join() !== '_key,_value') return plain;
   const spread = rows.map(spreadValue);
   return listColumnNames(spread).length > FIELDS_MAX ? plain : tabulate(spread);
@@ -29,8 +30,8 @@ function listColumnNames(rows: readonly Row[]): readonly string[] {
   return [...new Set(rows.flatMap((row) => [...row.keys()]))];
 }
 
-function tabulate(rows: readonly Row[]): Grid {
-  const columns = listColumnNames(rows);
+function tabulate(rows: readonly Row[], names: readonly string[] = []): Grid {
+  const columns = [...new Set([...names, ...listColumnNames(rows)])];
   return { columns, rows: rows.map((row) => columns.map((name) => row.get(name))) };
 }
 

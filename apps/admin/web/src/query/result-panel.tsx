@@ -81,7 +81,7 @@ function StatementPanel({ result, isBusy, onMore, onExport }: ResultPanelProps) 
           <code>{key}</code> of <code>{keyspace}</code>: {detail} ({code})
         </p>
       ))}
-      {rows.length > 0 && <Rows texts={rows} />}
+      {rows.length > 0 && <Rows {...result} />}
       {(cursor !== undefined || result.isUnfinished === true) && !(isBusy && changesData(statement)) && (
         <button type="button" class="link" disabled={isBusy} onClick={onMore}>
           {changesData(statement) ? 'Continue the statement' : 'Load more rows'}
@@ -113,10 +113,13 @@ function summarize(
   return `${quantity(rows.length, 'row')}${cursor === undefined ? '' : ' so far'}${took}`;
 }
 
-function Rows({ texts }: { readonly texts: readonly string[] }) {
+function Rows({ rows: texts, columns: declared }: ResultPage) {
   // Memoized as a whole, because the view is rendered again with each keystroke in the editor.
   return useMemo(() => {
-    const { columns, rows } = toGrid(texts);
+    const { columns, rows } = toGrid(
+      texts,
+      declared?.map(({ name }) => name),
+    );
     const isNumeric = columns.map((_, i) => rows.every((row) => /^(?:-?\d|null$)/.test(row[i] ?? 'null')));
     return (
       <div class="scroll result" tabIndex={0} role="group" aria-label="Rows">

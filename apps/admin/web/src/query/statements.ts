@@ -13,7 +13,7 @@ const EXPORT_ROWS_MAX = 100_000;
 const EXPORT_CHARS_MAX = 100_000_000;
 
 /** The response to `POST /v1/query`. */
-export interface ResultPage extends Pick<QueryResult, 'changes' | 'cursor' | 'warnings'> {
+export interface ResultPage extends Pick<QueryResult, 'changes' | 'columns' | 'cursor' | 'warnings'> {
   /** The source text of each row. */
   readonly rows: readonly string[];
   readonly plan?: PlanStep;
@@ -91,14 +91,14 @@ export async function fetchBatch(
 
 /** The result of a statement up to and including `page`. */
 export function appendPage(before: ResultPage, page: ResultPage): ResultPage {
-  const rows = [...before.rows, ...page.rows];
-  if (before.changes === undefined || page.changes === undefined) return { ...page, rows };
+  const [rows, columns] = [[...before.rows, ...page.rows], page.columns ?? before.columns];
+  if (before.changes === undefined || page.changes === undefined) return { ...page, rows, columns };
   const changes = {
     ...before.changes,
     ...page.changes,
     changed: before.changes.changed + page.changes.changed,
   };
-  return { ...page, rows, changes };
+  return { ...page, rows, columns, changes };
 }
 
 /** All rows of a query: those of `loaded`, and the rest of the same snapshot. @throws Error if there are too many */

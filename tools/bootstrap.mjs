@@ -150,7 +150,7 @@ function samePackage(a, b) {
 function build() {
   const tsc = join(root, 'node_modules', '@typescript', 'native', 'bin', 'tsc');
   step([tsc, '-b', 'tsconfig.build.json'], 'the build failed');
-  step([join('apps', 'admin', 'web', 'build.mjs')], 'the build of the dashboard failed');
+  step([join('apps', 'admin', 'web', 'build.mjs')], 'the build of the console failed');
   bundle();
 }
 

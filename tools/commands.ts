@@ -213,8 +213,8 @@ const GEN: Cases = {
     file: 'tools/site/main.ts',
   },
   images: {
-    about: 'pictures of the dashboard for the guide; needs Chromium',
-    file: 'tools/dashboard/images.ts',
+    about: 'pictures of the console for the guide; needs Chromium',
+    file: 'tools/console/images.ts',
     needsBuild: true,
   },
 };

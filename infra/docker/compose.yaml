@@ -6,7 +6,7 @@
 # Use the same wrapping key at every start: webhooks and DynamoDB credentials need it.
 # This setup is for one machine: it has no TLS and no encryption at rest. For production, see docs/operations/tls.md.
 # Its Prometheus has no token, so it gets no names of tenants, keyspaces and queues.
-# The API is at http://127.0.0.1:7700, the dashboard at :7800, Grafana at :3000. compose.bullmq.yaml adds BullMQ.
+# The API is at http://127.0.0.1:7700, the console at :7800, Grafana at :3000. compose.bullmq.yaml adds BullMQ.
 name: holdfast
 
 x-process: &process

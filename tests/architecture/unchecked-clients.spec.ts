@@ -18,7 +18,7 @@ it('gives the jobs and routes of the admin app no client but the handle of their
     'backups/backup-log.ts',
     'backups/backups.ts',
     // It reads the names and depths of queues. Their route shows them only to callers that may read the keyspace.
-    'dashboard/queue-monitor.ts',
+    'console/queue-monitor.ts',
     // Only for the records of idempotency keys.
     'jobs/jobs.ts',
     'start-admin.ts',

@@ -7,7 +7,7 @@ import { spawnSync } from 'node:child_process';
 import { dirname } from 'node:path';
 import { parseVerdict } from './verdict.ts';
 
-/** The page of the dashboard and the bundles are built by tools that are no part of them. */
+/** The console and the bundles are built by tools that are no part of them. */
 const SERVERS = [
   '--include-workspace-root',
   ...['admin', 'cli', 'data-node', 'gateway'].map((name) => `--workspace=@holdfast/${name}`),

@@ -84,7 +84,7 @@ cpSync(join(HERE, 'home.md'), join(SOURCES, 'index.md'));
 cpSync(MARK, join(SOURCES, 'public', 'mark.svg'));
 for (const variant of ['', '-dark'])
   cpSync(
-    join(ROOT, 'docs', 'images', `dashboard${variant}.webp`),
+    join(ROOT, 'docs', 'images', `console${variant}.webp`),
     join(SOURCES, 'public', `console${variant}.webp`),
   );
 cpSync(join(ROOT, 'docs', 'openapi.json'), join(SOURCES, 'public', 'openapi.json'));

@@ -14,9 +14,9 @@ import type { ScheduledJobs } from './jobs/scheduled-jobs.ts';
 import { adminDocument } from './openapi/admin-document.ts';
 import request from 'supertest';
 import { SyntheticCluster } from '../testing/synthetic-cluster.ts';
-import { Collector } from './dashboard/collector.ts';
-import { Dashboard } from './dashboard/dashboard.ts';
-import { GatewayConnections } from './dashboard/gateway-connections.ts';
+import { Collector } from './console/collector.ts';
+import { WebConsole } from './console/web-console.ts';
+import { GatewayConnections } from './console/gateway-connections.ts';
 
 const rootKey = 'the-root-key-of-a-test-with-many-characters';
 const log = createLogger({ app: 'admin', level: 'silent' });
@@ -35,13 +35,13 @@ beforeAll(async () => {
     backups: {} as Backups,
     ledger: {} as BackupLedger,
   };
-  const dashboard = new Dashboard({
+  const webConsole = new WebConsole({
     collector: new Collector(new SyntheticCluster(1, 1)),
     gateways: [],
     connections: new GatewayConnections(),
     webDirectory: import.meta.dirname,
   });
-  app = await createAdminApp({ nodes: { list: [] }, access: access(), metrics: [], work, dashboard, log });
+  app = await createAdminApp({ nodes: { list: [] }, access: access(), metrics: [], work, webConsole, log });
   await app.listen(0, '127.0.0.1');
   http = request(await app.getUrl());
 });

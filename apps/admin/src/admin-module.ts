@@ -10,8 +10,8 @@ import { BackupsModule } from './backups/backups-module.ts';
 import type { Backups } from './backups/backups.ts';
 import type { NodeTargets } from './cluster/node-targets.ts';
 import { NodesModule } from './cluster/nodes-module.ts';
-import { DashboardModule } from './dashboard/dashboard-module.ts';
-import type { Dashboard } from './dashboard/dashboard.ts';
+import { ConsoleModule } from './console/console-module.ts';
+import type { WebConsole } from './console/web-console.ts';
 import { HealthModule } from './health/health-module.ts';
 import { JobsModule } from './jobs/jobs-module.ts';
 import type { Jobs } from './jobs/jobs.ts';
@@ -22,7 +22,7 @@ import {
   BACKUP_LEDGER,
   BACKUPS,
   CALLER_HANDLES,
-  DASHBOARD,
+  WEB_CONSOLE,
   IS_DEVELOPMENT,
   JOBS,
   LOG,
@@ -53,8 +53,8 @@ export interface AdminParts {
     readonly backups: Backups;
     readonly ledger: BackupLedger;
   };
-  /** Without it, there is no dashboard. */
-  readonly dashboard?: Dashboard;
+  /** Without it, there is no console. */
+  readonly webConsole?: WebConsole;
   /** Without it, there is no single sign-on. */
   readonly relyingParty?: RelyingParty | undefined;
   /** A link with a key signs in to the console. */
@@ -66,7 +66,7 @@ export const RESOURCE_MODULES: readonly Type[] = [
   JobsModule,
   BackupsModule,
   NodesModule,
-  DashboardModule,
+  ConsoleModule,
   SignInModule,
   HealthModule,
 ];
@@ -86,13 +86,13 @@ export class AdminModule {
     log,
     handles,
     work,
-    dashboard,
+    webConsole,
     relyingParty,
     isDevelopment = false,
   }: AdminParts): DynamicModule {
     const omitted = new Set<Type>([
       ...(work === undefined ? [JobsModule, BackupsModule] : []),
-      ...(dashboard === undefined ? [DashboardModule] : []),
+      ...(webConsole === undefined ? [ConsoleModule] : []),
     ]);
     const dependencies = provideGlobally([
       [LOG, log],
@@ -103,7 +103,7 @@ export class AdminModule {
       [SCHEDULES, work?.schedules],
       [BACKUPS, work?.backups],
       [BACKUP_LEDGER, work?.ledger],
-      [DASHBOARD, dashboard],
+      [WEB_CONSOLE, webConsole],
       [RELYING_PARTY, relyingParty ?? null],
       [IS_DEVELOPMENT, isDevelopment],
       [TEMPORARY_TOKENS, access.management.tokens],

@@ -38,7 +38,7 @@ export const settingsSchema = z
     gateways: listSetting(httpUrl)
       .optional()
       .describe(
-        'Addresses of gateways. The dashboard shows their requests, and its data browser uses the first that answers. For https://, HOLDFAST_TLS_CA is trusted in addition to the default authorities.',
+        'Addresses of gateways. The console shows their requests, and its data browser uses the first that answers. For https://, HOLDFAST_TLS_CA is trusted in addition to the default authorities.',
       ),
     ...clusterSettings,
     ...tokenSettings,

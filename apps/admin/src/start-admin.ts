@@ -15,8 +15,8 @@ import { BackupLog } from './backups/backup-log.ts';
 import { BackupMetrics } from './backups/backup-metrics.ts';
 import { Backups } from './backups/backups.ts';
 import { MemberTargets } from './cluster/node-targets.ts';
-import { openDashboard } from './dashboard/open-dashboard.ts';
-import { QueueMonitor } from './dashboard/queue-monitor.ts';
+import { openConsole } from './console/open-console.ts';
+import { QueueMonitor } from './console/queue-monitor.ts';
 import { BackupMonitor } from './health/backup-monitor.ts';
 import { JobMetrics } from './jobs/job-metrics.ts';
 import { Jobs } from './jobs/jobs.ts';
@@ -102,7 +102,7 @@ export async function startAdmin(
     now: () => clock.monotonicMs(),
   });
   const metricsTokens = new MetricsTokens(settings, log);
-  const dashboard = openDashboard(settings, nodes, new URL('./web/', import.meta.url), {
+  const webConsole = openConsole(settings, nodes, new URL('./web/', import.meta.url), {
     tokens: () => cluster.tokens(),
     // Without either, gateways hide the names of webhooks.
     metricsToken: () => metricsTokens.current?.[0] ?? settings.rootKey?.[0],
@@ -129,7 +129,7 @@ export async function startAdmin(
     metrics: [
       auditor,
       jobMetrics,
-      dashboard.options.collector,
+      webConsole.options.collector,
       new BackupMetrics(ledger, clock),
       ...backupLogs,
       ...cluster.metrics,
@@ -139,7 +139,7 @@ export async function startAdmin(
     nonces: records,
     handles,
     work: { jobs, schedules, backups, ledger },
-    dashboard,
+    webConsole,
     relyingParty,
     isDevelopment: settings.env === 'development',
     log,
@@ -148,12 +148,12 @@ export async function startAdmin(
   if (https.isEnabled) addAdminHttp2(app, access.authenticator, log);
   https.attach(app.getHttpAdapter().getInstance());
   await app.listen(httpPort, httpHost);
-  dashboard.start();
+  webConsole.start();
   const usageWriter = usage.writePeriodically(clock);
   log.info({ http: `${httpHost}:${httpPort}`, https: https.isEnabled, auth }, 'serving');
   return {
     async stop() {
-      dashboard.close();
+      webConsole.close();
       metricsTokens.close();
       await app.close();
       https.close();

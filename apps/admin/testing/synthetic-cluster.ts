@@ -1,5 +1,5 @@
 import type { KeyHeat, NodeActivity, NodeReport } from '@holdfast/service';
-import type { ClusterReading, ClusterSource, NodeReading } from '../src/dashboard/cluster-reading.ts';
+import type { ClusterReading, ClusterSource, NodeReading } from '../src/console/cluster-reading.ts';
 
 /** A simulated cluster of any size. Each reading is one second after the previous one. */
 export class SyntheticCluster implements ClusterSource {

@@ -1,5 +1,5 @@
 /**
- * Builds the dashboard page into `dist/web`, unless it is newer than its sources. Plain JavaScript, because `npm start`
+ * Builds the console page into `dist/web`, unless it is newer than its sources. Plain JavaScript, because `npm start`
  * runs it first.
  */
 import { existsSync, readdirSync, statSync } from 'node:fs';

@@ -60,13 +60,13 @@ export class StatusController {
       : report;
   }
 
-  /** Counters since the start of the node, for the dashboard. */
+  /** Counters since the start of the node, for the console. */
   @Get('activity')
   activity(): NodeActivity {
     return { ...nodeActivity(this.#node), producers: [...this.#producers()] };
   }
 
-  /** Sampled keys, for the heatmap of the dashboard. */
+  /** Sampled keys, for the heatmap of the console. */
   @Get('key-heat')
   keyHeat(): ReturnType<Seal> {
     return this.#seal(keyHeat(this.#node));

@@ -41,14 +41,14 @@ export async function startSingle(settings: SingleSettings, log: Logger, fatal: 
 
 /** For the standard error, so that the standard output has only log records. */
 function welcome({ gateway, admin, dataDirectory, keyFile }: SingleSettings): string {
-  const [api, dashboard] = [gateway, admin].map(({ httpHost, httpPort, httpsCert }) =>
+  const [api, consoleUrl] = [gateway, admin].map(({ httpHost, httpPort, httpsCert }) =>
     localUrl(httpHost, httpPort, httpsCert !== undefined),
   );
   return `
 Holdfast is ready in one process, after ${(performance.now() / 1000).toFixed(1)} s.
 
   gateway   ${api}   API: ${api}/docs
-  console   ${dashboard}
+  console   ${consoleUrl}
   data      ${dataDirectory}
 ${keyFile === undefined ? '' : `  root key  ${keyFile}\n`}`;
 }

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { until } from '@holdfast/launcher';
 import type { Browser, Route } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
+import { CHROMIUM, openBrowser } from '../../../tools/console/open-browser.ts';
 import { LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 import { ConsolePage, replaceText } from './console-page.ts';

@@ -3,7 +3,7 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import type { Browser, Locator } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
+import { CHROMIUM, openBrowser } from '../../../tools/console/open-browser.ts';
 import { LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { connect } from '../../framework/patient-client.ts';
 import { skipIf } from '../../framework/skip-if.ts';

@@ -1,7 +1,7 @@
 import { connect } from '@holdfast/client/node';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
+import { CHROMIUM, openBrowser } from '../../../tools/console/open-browser.ts';
 import { BUNDLES, LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
 import { type IdentityProvider, startIdentityProvider } from '../../framework/identity-provider.ts';
 import { skipIf } from '../../framework/skip-if.ts';

@@ -49,7 +49,7 @@ it('sets a cluster up, and rotates every credential without a failed request', a
     await load.stop();
     expect(failures).toEqual([]);
     await expectOwnProcessesAccepted();
-    await expectGatewaysOnDashboard();
+    await expectGatewaysInConsole();
     await expect.poll(findChecklistFailures).toEqual([]);
     isChecked = true;
   });
@@ -120,7 +120,7 @@ async function expectOwnProcessesAccepted(): Promise<void> {
 }
 
 /** The admin app reads the metrics of every gateway, with the current authority and token. */
-async function expectGatewaysOnDashboard(): Promise<void> {
+async function expectGatewaysInConsole(): Promise<void> {
   const headers = { authorization: `Bearer ${read('cluster', 'root.key')}` };
   const client = new Client('https://127.0.0.1:7800', { connect: { ca: read('cluster', 'ca.pem') } });
   const { body } = await client.request({ method: 'GET', path: '/v1/dashboard/stream?last=10000', headers });

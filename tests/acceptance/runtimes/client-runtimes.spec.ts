@@ -5,7 +5,7 @@ import type { GatewayClient } from '@holdfast/client';
 import { freePorts } from '@holdfast/launcher';
 import { build } from 'rolldown';
 import { afterAll, beforeAll, beforeEach, describe, expect, it } from 'vitest';
-import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
+import { CHROMIUM, openBrowser } from '../../../tools/console/open-browser.ts';
 import { denoBinary } from '../../../tools/deno/deno-programs.ts';
 import { LaunchedCluster, ROOT } from '../../framework/launched-cluster.ts';
 import { bunBinary, workerdBinary } from '../../framework/runtime-binaries.ts';

@@ -1,7 +1,7 @@
 /** The figures of all queues, which the console shows and takes its verdict from. */
 import type { DirectClient } from '@holdfast/client/direct';
 import { afterAll, beforeAll, expect, it } from 'vitest';
-import { QueueMonitor } from '../../../apps/admin/src/dashboard/queue-monitor.ts';
+import { QueueMonitor } from '../../../apps/admin/src/console/queue-monitor.ts';
 import { InProcessCluster } from '../../framework/in-process-cluster.ts';
 
 let cluster: InProcessCluster;

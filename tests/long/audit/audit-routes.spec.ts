@@ -558,7 +558,7 @@ describe('changes', () => {
     expect(await run('SELECT * FROM absent')).toEqual([]);
   });
 
-  it('records a failed administrative request, and the address behind the dashboard', async () => {
+  it('records a failed administrative request, and the address behind the console', async () => {
     await send('DELETE /v1/gateway/keyspaces/absent?confirm=absent', undefined, { url: cluster.adminUrl });
     expect(await find('action=request.fail&keyspace=absent')).toMatchObject([
       {

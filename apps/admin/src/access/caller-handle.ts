@@ -22,8 +22,8 @@ import { listNames, type NamesRequest } from '@holdfast/coordination';
 import { compareBytes, EMPTY_BYTES, keyspaceId, utf8 } from '@holdfast/io';
 import { Checkpoint } from '@holdfast/transactions';
 import { HoldfastError, keyspaceNotFound, OpKind } from '@holdfast/wire';
-import type { Listed, NamedPage, QueueRates } from '../dashboard/messages.ts';
-import { listCoordinatedKeyspaces } from '../dashboard/queue-monitor.ts';
+import type { Listed, NamedPage, QueueRates } from '../console/messages.ts';
+import { listCoordinatedKeyspaces } from '../console/queue-monitor.ts';
 
 const SYSTEM_KEYSPACE = keyspaceId(0);
 /** A checkpoint outlasts its last batch by 90 days, and the record of a job its end by 30. */

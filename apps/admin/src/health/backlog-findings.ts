@@ -1,5 +1,5 @@
 import type { NodeActivity } from '@holdfast/service';
-import type { MeasuredQueue, QueueSurvey, SurveyedProducer } from '../dashboard/queue-monitor.ts';
+import type { MeasuredQueue, QueueSurvey, SurveyedProducer } from '../console/queue-monitor.ts';
 import type { Finding, Subject } from './verdict.ts';
 
 /** By default, work that has waited for longer is reported, in milliseconds. `HoldfastFeedBehind` has the same threshold. */

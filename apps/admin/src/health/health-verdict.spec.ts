@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest';
 import type { Backlog } from './backlog-findings.ts';
 import { type ClusterPicture, judgeHealth } from './health-verdict.ts';
-import type { NodeFigures, NodeRates, RangeRow } from '../dashboard/messages.ts';
+import type { NodeFigures, NodeRates, RangeRow } from '../console/messages.ts';
 
 const activity: NodeRates = {
   readsPerSecond: 0,

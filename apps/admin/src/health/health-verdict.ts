@@ -1,5 +1,5 @@
 import { expiresSoon, type Fault, type NodeReport } from '@holdfast/service';
-import type { GatewayFigures, NodeFigures, RangeRow } from '../dashboard/messages.ts';
+import type { GatewayFigures, NodeFigures, RangeRow } from '../console/messages.ts';
 import { type Backlog, backlogFindings } from './backlog-findings.ts';
 import { type BackupState, findBackupProblems } from './backup-findings.ts';
 import type { Finding, Subject, Verdict } from './verdict.ts';

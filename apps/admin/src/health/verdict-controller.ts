@@ -2,9 +2,9 @@ import { type Caller, CurrentCaller, RequireCluster } from '@holdfast/access';
 import { Endpoint, Resource } from '@holdfast/http';
 import { type Json, REQUEST_ID, success, text } from '@holdfast/http/openapi';
 import { Controller, Get, Inject } from '@nestjs/common';
-import type { Dashboard } from '../dashboard/dashboard.ts';
+import type { WebConsole } from '../console/web-console.ts';
 import { ACCESS_PROBLEMS } from '../openapi/access-problems.ts';
-import { DASHBOARD } from '../tokens.ts';
+import { WEB_CONSOLE } from '../tokens.ts';
 import type { Verdict } from './verdict.ts';
 import { toVisibleVerdict } from './visible-verdict.ts';
 
@@ -29,7 +29,7 @@ const FINDING: Json = {
 @Controller('v1/health')
 @Resource({ tag: 'Nodes' })
 export class VerdictController {
-  constructor(@Inject(DASHBOARD) private readonly dashboard: Dashboard) {}
+  constructor(@Inject(WEB_CONSOLE) private readonly webConsole: WebConsole) {}
 
   @Get()
   @RequireCluster('monitor')
@@ -52,6 +52,6 @@ export class VerdictController {
     },
   })
   async check(@CurrentCaller() caller: Caller): Promise<Verdict> {
-    return toVisibleVerdict(await this.dashboard.options.collector.check(), caller);
+    return toVisibleVerdict(await this.webConsole.options.collector.check(), caller);
   }
 }

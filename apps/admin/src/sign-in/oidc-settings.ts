@@ -4,11 +4,11 @@ import { z } from 'zod';
 const SESSION_MINUTES = { default: 8 * 60, max: 24 * 60 } as const;
 const webUrl = z.url({ protocol: /^https?$/ });
 
-/** The settings for single sign-on to the dashboard. */
+/** The settings for single sign-on to the console. */
 export const oidcSettings = {
   oidcIssuer: webUrl
     .optional()
-    .describe('Issuer of the OpenID Connect provider with which people sign in to the dashboard.'),
+    .describe('Issuer of the OpenID Connect provider with which people sign in to the console.'),
   oidcClientId: z.string().min(1).optional().describe('Id of the client that is registered at the provider.'),
   oidcClientSecret: z
     .string()
@@ -20,7 +20,7 @@ export const oidcSettings = {
   oidcRedirectUrl: webUrl
     .refine((url) => !/[?#]/.test(url), 'has neither a query nor a fragment')
     .optional()
-    .describe('Address of the dashboard as browsers reach it, which is registered as the redirect URI.'),
+    .describe('Address of the console as browsers reach it, which is registered as the redirect URI.'),
   oidcScopes: z
     .string()
     .refine((scopes) => scopes.split(' ').includes('openid'), 'must include openid')

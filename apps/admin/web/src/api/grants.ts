@@ -1,4 +1,4 @@
-import type { CallerRights } from '../../../src/dashboard/messages.ts';
+import type { CallerRights } from '../../../src/console/messages.ts';
 
 export type Role = CallerRights['grants'][number]['role'];
 

@@ -1,5 +1,5 @@
 import { effect, signal } from '@preact/signals';
-import type { CallerRights } from '../../../src/dashboard/messages.ts';
+import type { CallerRights } from '../../../src/console/messages.ts';
 import { hasDrafts } from '../parts/drafts.ts';
 import { hasRole, type Role } from './grants.ts';
 import { request } from './request.ts';

@@ -1,5 +1,5 @@
 import type { FeedInfo } from '@holdfast/client';
-import type { Listed } from '../../../src/dashboard/messages.ts';
+import type { Listed } from '../../../src/console/messages.ts';
 import { OwnerField } from '../access/owner-field.tsx';
 import { keyspacePath } from '../api/action.ts';
 import { may } from '../api/rights.ts';

@@ -1,5 +1,5 @@
 import type { ApiKey, LockState } from '@holdfast/client';
-import type { Listed } from '../../../src/dashboard/messages.ts';
+import type { Listed } from '../../../src/console/messages.ts';
 import { apiKeyLabel, useApiKeys } from '../access/api-keys.ts';
 import { navigate } from '../app/address.ts';
 import { filter } from '../parts/filters.tsx';

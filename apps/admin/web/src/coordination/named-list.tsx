@@ -1,5 +1,5 @@
 import type { ComponentChildren } from 'preact';
-import type { Listed, NamedPage } from '../../../src/dashboard/messages.ts';
+import type { Listed, NamedPage } from '../../../src/console/messages.ts';
 import { useResource } from '../api/resource.ts';
 import { may } from '../api/rights.ts';
 import { navigate, view } from '../app/address.ts';

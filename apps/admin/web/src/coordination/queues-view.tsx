@@ -1,5 +1,5 @@
 import type { MessageState } from '@holdfast/client';
-import type { ListedQueue, QueueFigures, QueueList } from '../../../src/dashboard/messages.ts';
+import type { ListedQueue, QueueFigures, QueueList } from '../../../src/console/messages.ts';
 import { useResource } from '../api/resource.ts';
 import { mayCluster } from '../api/rights.ts';
 import { navigate } from '../app/address.ts';

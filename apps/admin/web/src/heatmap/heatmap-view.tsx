@@ -1,6 +1,6 @@
 import { useSignal, useSignalEffect } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import type { Heatmap, HeatRow } from '../../../src/dashboard/messages.ts';
+import type { Heatmap, HeatRow } from '../../../src/console/messages.ts';
 import { request } from '../api/request.ts';
 import { navigate, parameters, show, timeQuery } from '../app/address.ts';
 import { paint } from '../app/theme.ts';

@@ -1,4 +1,4 @@
-import type { Heatmap } from '../../../src/dashboard/messages.ts';
+import type { Heatmap } from '../../../src/console/messages.ts';
 
 /** Maximum number of labels beside the map. */
 const NAMES_MAX = 26;

@@ -1,4 +1,4 @@
-import type { Heatmap } from '../../../src/dashboard/messages.ts';
+import type { Heatmap } from '../../../src/console/messages.ts';
 import { colour } from '../app/theme.ts';
 import { consistencyStrength } from './heat-strength.ts';
 

@@ -1,4 +1,4 @@
-import type { Heatmap } from '../../../src/dashboard/messages.ts';
+import type { Heatmap } from '../../../src/console/messages.ts';
 
 /** The share of the time before the first operation, from 0 to 1. */
 export function quietShare({ columns, cells }: Pick<Heatmap, 'columns' | 'cells'>): number {

@@ -6,7 +6,7 @@ import type {
   RangeRow,
   SeriesWindow,
   StreamEvents,
-} from '../../../src/dashboard/messages.ts';
+} from '../../../src/console/messages.ts';
 import { request, RequestError } from '../api/request.ts';
 import { isRefused, key } from '../api/session.ts';
 import { navigate, timeQuery, view } from '../app/address.ts';

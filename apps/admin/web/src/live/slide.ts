@@ -1,4 +1,4 @@
-import type { SeriesWindow } from '../../../src/dashboard/messages.ts';
+import type { SeriesWindow } from '../../../src/console/messages.ts';
 
 /** Appends new steps to a window and removes as many at its beginning. */
 export function slide(window: SeriesWindow, more: SeriesWindow): SeriesWindow {

@@ -1,4 +1,4 @@
-import type { NodeFigures } from '../../../src/dashboard/messages.ts';
+import type { NodeFigures } from '../../../src/console/messages.ts';
 import { parameters } from '../app/address.ts';
 import { Chart } from '../charts/chart.tsx';
 import { linesOfNodes } from '../charts/chart-lines.ts';

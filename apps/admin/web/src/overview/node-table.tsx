@@ -1,4 +1,4 @@
-import type { NodeFigures } from '../../../src/dashboard/messages.ts';
+import type { NodeFigures } from '../../../src/console/messages.ts';
 import { state } from '../live/live.ts';
 import { bytes, count, duration, milliseconds, NOTHING, percent } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';

@@ -1,4 +1,4 @@
-import type { GatewaySlowQueries, SlowQueryList } from '../../../src/dashboard/messages.ts';
+import type { GatewaySlowQueries, SlowQueryList } from '../../../src/console/messages.ts';
 import { useResource } from '../api/resource.ts';
 import { ago, count, milliseconds } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest';
-import type { RangeRow } from '../../../src/dashboard/messages.ts';
+import type { RangeRow } from '../../../src/console/messages.ts';
 import { findContaining, orderedRanges } from './range-order.ts';
 
 const rows: readonly RangeRow[] = [

@@ -1,4 +1,4 @@
-import type { RangeRow } from '../../../src/dashboard/messages.ts';
+import type { RangeRow } from '../../../src/console/messages.ts';
 
 export const COLUMNS = ['range', 'start', 'leader', 'replicas', 'reads', 'writes', 'size', 'behind'] as const;
 export type Column = (typeof COLUMNS)[number];

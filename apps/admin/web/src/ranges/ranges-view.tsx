@@ -1,6 +1,6 @@
 import { useSignal } from '@preact/signals';
 import { useEffect, useRef } from 'preact/hooks';
-import type { KeyspaceLoad, NodeFigures, RangeRow } from '../../../src/dashboard/messages.ts';
+import type { KeyspaceLoad, NodeFigures, RangeRow } from '../../../src/console/messages.ts';
 import { useResource } from '../api/resource.ts';
 import { navigate, parameters } from '../app/address.ts';
 import { activeKeyspaces, findKeyspace, keyspaceName } from '../keyspaces/keyspaces.ts';

@@ -3,7 +3,7 @@ import type { NodeOptions } from '../../base/node-options.ts';
 import type { Replica } from '../../range/replica.ts';
 import type { Slowness } from '../../base/observer.ts';
 
-/** Facts about a node that gossip spreads: hints for placement, routing and the dashboard. */
+/** Facts about a node that gossip spreads: hints for placement, routing and the console. */
 export interface NodeFacts extends Pick<MachineLoad, 'busy' | 'idle'> {
   /** Nodes of one zone can fail together; '' = unknown. */
   readonly zone: string;

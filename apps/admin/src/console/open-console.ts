@@ -7,11 +7,11 @@ import type { BackupMonitor } from '../health/backup-monitor.ts';
 import type { Settings } from '../settings.ts';
 import { HttpClusterSource } from './cluster-reading.ts';
 import { Collector } from './collector.ts';
-import { Dashboard, type DashboardOptions } from './dashboard.ts';
+import { WebConsole, type ConsoleOptions } from './web-console.ts';
 import { GatewayConnections } from './gateway-connections.ts';
 import type { QueueMonitor } from './queue-monitor.ts';
 
-interface DashboardParts extends Required<Pick<DashboardOptions, 'listKeyspaces'>> {
+interface ConsoleParts extends Required<Pick<ConsoleOptions, 'listKeyspaces'>> {
   /** The current tokens that nodes accept from clients. */
   readonly tokens: () => readonly string[];
   /** The current token for the metrics of gateways. */
@@ -21,13 +21,13 @@ interface DashboardParts extends Required<Pick<DashboardOptions, 'listKeyspaces'
   readonly log: Logger;
 }
 
-/** Creates the dashboard for these nodes. @param page address of the folder with the built page */
-export function openDashboard(
+/** Creates the console for these nodes. @param page address of the folder with the built page */
+export function openConsole(
   settings: Settings,
   nodes: NodeTargets,
   page: URL,
-  { tokens, metricsToken, queues, backups, listKeyspaces, log }: DashboardParts,
-): Dashboard {
+  { tokens, metricsToken, queues, backups, listKeyspaces, log }: ConsoleParts,
+): WebConsole {
   const { gateways = [] } = settings;
   // They are followed for as long as the process runs.
   const trust = new SettingsFiles({
@@ -41,7 +41,7 @@ export function openDashboard(
     Date.now,
     { queues, backups, warningMs: settings.backlogWarningMs },
   );
-  return new Dashboard({
+  return new WebConsole({
     collector,
     queues,
     listKeyspaces,

@@ -1,12 +1,12 @@
 import { json } from 'node:stream/consumers';
-import type { DashboardOptions } from './dashboard.ts';
+import type { ConsoleOptions } from './web-console.ts';
 import type { GatewaySlowQueries, SlowQueryList } from './messages.ts';
 
 const RESPONSE_MS_MAX = 5000;
 
 /** Reads the slow query log of every gateway with the caller's token, which each of them authorizes. Never rejects. */
 export function readSlowQueries(
-  { gateways, connections }: Pick<DashboardOptions, 'gateways' | 'connections'>,
+  { gateways, connections }: Pick<ConsoleOptions, 'gateways' | 'connections'>,
   authorization: string | undefined,
 ): Promise<readonly GatewaySlowQueries[]> {
   const headers = authorization === undefined ? {} : { authorization };

@@ -4,8 +4,8 @@ import { HoldfastError } from '@holdfast/wire';
 import { All, Controller, Inject, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { RawBodyLimit } from '../body-parser.ts';
-import { DASHBOARD } from '../tokens.ts';
-import type { Dashboard, DashboardOptions } from './dashboard.ts';
+import { WEB_CONSOLE } from '../tokens.ts';
+import type { WebConsole, ConsoleOptions } from './web-console.ts';
 import { NotConnectedError } from './gateway-connections.ts';
 
 /** The prefix of the gateway's API. */
@@ -29,18 +29,18 @@ const ANSWER_FIELDS =
  */
 @Controller(PREFIX)
 export class GatewayProxyController {
-  constructor(@Inject(DASHBOARD) private readonly dashboard: Dashboard) {}
+  constructor(@Inject(WEB_CONSOLE) private readonly webConsole: WebConsole) {}
 
   @All('*')
   @RequireToken()
   @RawBodyLimit(BODY_BYTES_MAX)
   forward(@Req() request: FastifyRequest, @Res() reply: FastifyReply): Promise<void> {
-    return pass(request, reply, this.dashboard.options);
+    return pass(request, reply, this.webConsole.options);
   }
 }
 
 /** Uses the first gateway that responds. */
-async function pass(request: FastifyRequest, reply: FastifyReply, options: DashboardOptions): Promise<void> {
+async function pass(request: FastifyRequest, reply: FastifyReply, options: ConsoleOptions): Promise<void> {
   const answer = await forwardRequest(request, options);
   for (const [name, value] of Object.entries(answer.headers))
     if (ANSWER_FIELDS.test(name)) reply.header(name, value);
@@ -56,7 +56,7 @@ async function pass(request: FastifyRequest, reply: FastifyReply, options: Dashb
 
 async function forwardRequest(
   request: FastifyRequest,
-  { gateways, connections }: DashboardOptions,
+  { gateways, connections }: ConsoleOptions,
 ): Promise<IncomingMessage> {
   const headers = Object.fromEntries(
     Object.entries(request.headers).filter(

@@ -15,7 +15,7 @@ import { SyntheticCluster } from '../../testing/synthetic-cluster.ts';
 import type { CallerHandles } from '../access/caller-handles.ts';
 import { createAdminApp } from '../admin-app.ts';
 import { Collector } from './collector.ts';
-import { Dashboard } from './dashboard.ts';
+import { WebConsole } from './web-console.ts';
 import { GatewayConnections } from './gateway-connections.ts';
 
 const rootKey = 'the-root-key-of-a-test-with-many-characters';
@@ -33,7 +33,7 @@ const permitBulkRead = vi.fn(async (_ids: readonly number[]) => undefined);
 let passed: Passed;
 let gateway: Server;
 let app: NestFastifyApplication;
-let dashboard: Dashboard;
+let webConsole: WebConsole;
 let url: string;
 
 beforeAll(async () => {
@@ -57,13 +57,13 @@ beforeAll(async () => {
   const log = createLogger({ app: 'admin', level: 'silent' });
   const client = { execute: () => Promise.reject(new HoldfastError('HF_UNAVAILABLE')) };
   const access = createAccess(z.object(tokenSettings).parse({ rootKey }), client, new SystemClock(), log);
-  dashboard = new Dashboard({ collector, gateways, connections: new GatewayConnections(), webDirectory });
+  webConsole = new WebConsole({ collector, gateways, connections: new GatewayConnections(), webDirectory });
   app = await createAdminApp({
     nodes: { list: [] },
     access,
     metrics: [],
     handles: { forRequest: () => ({ permitBulkRead }) } as unknown as CallerHandles,
-    dashboard,
+    webConsole,
     log,
   });
   await app.listen(0, '127.0.0.1');
@@ -72,7 +72,7 @@ beforeAll(async () => {
 });
 
 afterAll(async () => {
-  dashboard.close();
+  webConsole.close();
   await app.close();
   gateway.close();
   rmSync(webDirectory, { recursive: true });

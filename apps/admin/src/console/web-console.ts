@@ -1,11 +1,11 @@
 import type { KeyspaceInfo } from '@holdfast/client';
 import type { Collector } from './collector.ts';
-import { DashboardStreams } from './dashboard-stream.ts';
+import { ConsoleStreams } from './console-stream.ts';
 import type { GatewayConnections } from './gateway-connections.ts';
 import { findInternal, type InternalKeyspace } from './internal-keys.ts';
 import type { QueueMonitor } from './queue-monitor.ts';
 
-export interface DashboardOptions {
+export interface ConsoleOptions {
   readonly collector: Collector;
   /** Absent without a connection to the nodes. */
   readonly queues?: QueueMonitor;
@@ -18,15 +18,15 @@ export interface DashboardOptions {
   readonly webDirectory: string;
 }
 
-/** The state behind the dashboard page, which `DashboardModule` serves. */
-export class Dashboard {
-  readonly options: DashboardOptions;
-  readonly streams: DashboardStreams;
+/** The state behind the console page, which `ConsoleModule` serves. */
+export class WebConsole {
+  readonly options: ConsoleOptions;
+  readonly streams: ConsoleStreams;
   #keyspaces: readonly KeyspaceInfo[] = [];
 
-  constructor(options: DashboardOptions) {
+  constructor(options: ConsoleOptions) {
     this.options = options;
-    this.streams = new DashboardStreams(options.collector);
+    this.streams = new ConsoleStreams(options.collector);
   }
 
   /** Without a majority of the nodes, they are the last known ones. */

@@ -3,9 +3,9 @@ import { Controller, Get, Headers, Inject, Query, Req, Res } from '@nestjs/commo
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import type { CallerHandles } from '../access/caller-handles.ts';
-import { CALLER_HANDLES, DASHBOARD } from '../tokens.ts';
-import type { TimeWindow } from './dashboard-stream.ts';
-import type { Dashboard } from './dashboard.ts';
+import { CALLER_HANDLES, WEB_CONSOLE } from '../tokens.ts';
+import type { TimeWindow } from './console-stream.ts';
+import type { WebConsole } from './web-console.ts';
 import { buildHeatmap } from './heatmap.ts';
 import type { CallerRights, GatewaySlowQueries } from './messages.ts';
 import { readSlowQueries } from './slow-queries.ts';
@@ -26,11 +26,11 @@ const windowSchema = z.union([
 ]);
 const kindSchema = z.object({ kind: z.enum(['reads', 'writes']) });
 
-/** The data of the dashboard page. Only that page uses these routes, so they are not in the API document. */
+/** The data of the console page. Only that page uses these routes, so they are not in the API document. */
 @Controller('v1/dashboard')
-export class DashboardController {
+export class ConsoleController {
   constructor(
-    @Inject(DASHBOARD) private readonly dashboard: Dashboard,
+    @Inject(WEB_CONSOLE) private readonly webConsole: WebConsole,
     @Inject(CALLER_HANDLES) private readonly handles: CallerHandles | null,
   ) {}
 
@@ -47,7 +47,7 @@ export class DashboardController {
   @Get('slow-queries')
   @RequireCluster('admin')
   slowQueries(@Headers('authorization') authorization?: string): Promise<readonly GatewaySlowQueries[]> {
-    return readSlowQueries(this.dashboard.options, authorization);
+    return readSlowQueries(this.webConsole.options, authorization);
   }
 
   @Get('stream')
@@ -57,7 +57,7 @@ export class DashboardController {
     @CurrentCaller() caller: Caller,
     @Res() reply: FastifyReply,
   ): void {
-    this.dashboard.streams.open(() => reply.hijack().raw, window, caller);
+    this.webConsole.streams.open(() => reply.hijack().raw, window, caller);
   }
 
   @Get('heatmap')
@@ -67,11 +67,11 @@ export class DashboardController {
     @Query({ schema: windowSchema }) window: TimeWindow,
     @Query({ schema: kindSchema }) { kind }: z.output<typeof kindSchema>,
   ): Promise<object> {
-    const internal = await this.dashboard.readInternalKeyspaces();
+    const internal = await this.webConsole.readInternalKeyspaces();
     const nowMs = Date.now();
     const [fromMs, toMs] = 'lastMs' in window ? [nowMs - window.lastMs, nowMs] : [window.fromMs, window.toMs];
     const options = { kind, fromMs, toMs, rowsMax: ROWS_MAX, columnsMax: COLUMNS_MAX, internal };
-    const heatmap = buildHeatmap(this.dashboard.options.collector.heat.columns, options);
+    const heatmap = buildHeatmap(this.webConsole.options.collector.heat.columns, options);
     // Its rows are sampled keys. The response does not wait for the audit log, which needs a majority of the nodes.
     const ids = heatmap.rows.map(({ keyspace }) => keyspace);
     this.handles

@@ -6,8 +6,8 @@ import { Controller, Get, Inject, Query, Req } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import type { CallerHandles } from '../access/caller-handles.ts';
-import { CALLER_HANDLES, DASHBOARD } from '../tokens.ts';
-import type { Dashboard } from './dashboard.ts';
+import { CALLER_HANDLES, WEB_CONSOLE } from '../tokens.ts';
+import type { WebConsole } from './web-console.ts';
 import type { QueueFigures, QueueList } from './messages.ts';
 
 /** Most queues in the list of all keyspaces. */
@@ -31,7 +31,7 @@ const prefixSchema = selectionSchema.pick({ prefix: true });
 @Controller('v1/dashboard')
 export class CoordinationController {
   constructor(
-    @Inject(DASHBOARD) private readonly dashboard: Dashboard,
+    @Inject(WEB_CONSOLE) private readonly webConsole: WebConsole,
     @Inject(CALLER_HANDLES) private readonly handles: CallerHandles | null,
   ) {}
 
@@ -43,7 +43,7 @@ export class CoordinationController {
     @Query({ schema: selectionSchema }) { keyspace, ...selection }: z.output<typeof selectionSchema>,
   ): Promise<object> {
     if (this.handles === null) throw new HoldfastError('HF_UNSUPPORTED');
-    const { queues } = this.dashboard.options;
+    const { queues } = this.webConsole.options;
     const handle = this.handles.forRequest(request);
     return keyspace === undefined
       ? handle.listAllCoordination(selection)
@@ -57,7 +57,7 @@ export class CoordinationController {
     @Req() request: FastifyRequest,
     @Query({ schema: prefixSchema }) { prefix }: z.output<typeof prefixSchema>,
   ): QueueList {
-    const { queues: monitor, collector } = this.dashboard.options;
+    const { queues: monitor, collector } = this.webConsole.options;
     if (this.handles === null || monitor === undefined) throw new HoldfastError('HF_UNSUPPORTED');
     const { caller } = this.handles.forRequest(request);
     const { queues, isComplete } = monitor.survey;

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, it } from 'vitest';
 import { z } from 'zod';
 import { createAdminApp } from '../admin-app.ts';
 import type { Collector } from './collector.ts';
-import { Dashboard } from './dashboard.ts';
+import { WebConsole } from './web-console.ts';
 import { GatewayConnections } from './gateway-connections.ts';
 
 const seen: (string | undefined)[] = [];
@@ -30,13 +30,13 @@ async function send(method: string, path: string, gateways: readonly string[]): 
   const log = createLogger({ app: 'admin', level: 'silent' });
   const client = { execute: () => Promise.reject(new HoldfastError('HF_UNAVAILABLE')) };
   const access = createAccess(z.object(tokenSettings).parse({ auth: 'off' }), client, new SystemClock(), log);
-  const dashboard = new Dashboard({
+  const webConsole = new WebConsole({
     collector: {} as Collector,
     gateways,
     connections: new GatewayConnections(),
     webDirectory: import.meta.dirname,
   });
-  const app = await createAdminApp({ nodes: { list: [] }, access, metrics: [], dashboard, log });
+  const app = await createAdminApp({ nodes: { list: [] }, access, metrics: [], webConsole, log });
   await app.listen(0, '127.0.0.1');
   const url = await app.getUrl();
   try {

@@ -3,7 +3,7 @@ import { Socket } from 'node:net';
 import { beforeEach, expect, it } from 'vitest';
 import { SyntheticCluster } from '../../testing/synthetic-cluster.ts';
 import { Collector } from './collector.ts';
-import { DashboardStreams } from './dashboard-stream.ts';
+import { ConsoleStreams } from './console-stream.ts';
 
 /** The response to a page that never reads: without a connection, nothing leaves. */
 class Unread extends ServerResponse {
@@ -28,7 +28,11 @@ beforeEach(() => {
   nowMs = Date.now();
   collector = new Collector(new SyntheticCluster(3, 6), () => nowMs);
   page = new Unread();
-  new DashboardStreams(collector).open(() => page, { lastMs: 60_000 }, { mayCluster: () => true, mayRead: () => true });
+  new ConsoleStreams(collector).open(
+    () => page,
+    { lastMs: 60_000 },
+    { mayCluster: () => true, mayRead: () => true },
+  );
 });
 
 async function poll(times: number): Promise<void> {
@@ -56,7 +60,7 @@ it('starts again when the clock has jumped', async () => {
 });
 
 it('closes the stream of a page that was left', () => {
-  const streams = new DashboardStreams(collector);
+  const streams = new ConsoleStreams(collector);
   for (let i = 0; i < 100; i++) {
     const gone = new Unread();
     gone.destroy();

@@ -159,10 +159,10 @@ await withCluster(async (cluster) => {
     cluster.spawn(leader);
   }
   await sleep(restMs * 0.45);
-  await save(page, 'dashboard');
+  await save(page, 'console');
   await page.emulateMedia({ colorScheme: 'dark' });
   await sleep(SETTLE_MS);
-  await save(page, 'dashboard-dark');
+  await save(page, 'console-dark');
   await page.emulateMedia({ colorScheme: 'light' });
   await page.setViewportSize({ width: 1440, height: 800 });
   await show('?view=heatmap&last=1m');

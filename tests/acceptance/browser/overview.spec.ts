@@ -1,14 +1,14 @@
 import { until } from '@holdfast/launcher';
 import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { CHROMIUM, openBrowser } from '../../../tools/dashboard/open-browser.ts';
+import { CHROMIUM, openBrowser } from '../../../tools/console/open-browser.ts';
 import { WAIT_MS_MAX, LaunchedCluster } from '../../framework/launched-cluster.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 import { replaceText } from './console-page.ts';
 
 const VALUE = '<img src=x onerror="document.title = 1">';
 
-describe('the dashboard, in a browser', skipIf(CHROMIUM === undefined, 'needs Chromium'), () => {
+describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chromium'), () => {
   let cluster: LaunchedCluster;
   let browser: Browser;
   let page: Page;

@@ -5,8 +5,8 @@ import { Public } from '@holdfast/access';
 import { HoldfastError } from '@holdfast/wire';
 import { Controller, Get, Inject, Param, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
-import { DASHBOARD } from '../tokens.ts';
-import type { Dashboard } from './dashboard.ts';
+import { WEB_CONSOLE } from '../tokens.ts';
+import type { WebConsole } from './web-console.ts';
 
 const MEDIA_TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
@@ -47,7 +47,7 @@ export class PageController {
   readonly #page: WebFile | undefined;
   readonly #assets = new Map<string, WebFile>();
 
-  constructor(@Inject(DASHBOARD) { options: { webDirectory } }: Dashboard) {
+  constructor(@Inject(WEB_CONSOLE) { options: { webDirectory } }: WebConsole) {
     if (!existsSync(join(webDirectory, 'index.html'))) return;
     this.#page = fileAt(join(webDirectory, 'index.html'));
     const assets = join(webDirectory, 'assets');

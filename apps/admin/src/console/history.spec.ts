@@ -12,7 +12,7 @@ beforeEach(() => {
   ]);
 });
 
-describe('the history of the dashboard', () => {
+describe('the history of the console', () => {
   it('gives each second its value, and nothing where nothing was measured', () => {
     history.record(START, { reads: 1, writeP99: 5 });
     history.record(START + 1000, { reads: 2, writeP99: null });

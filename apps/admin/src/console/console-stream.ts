@@ -26,7 +26,7 @@ export type TimeWindow = { readonly lastMs: number } | { readonly fromMs: number
 type Viewer = Pick<Caller, 'mayCluster' | 'mayRead'>;
 
 /** Sends server-sent events to the open pages, for the time window of each. */
-export class DashboardStreams {
+export class ConsoleStreams {
   readonly #collector: Collector;
   readonly #open = new Set<ServerResponse>();
   #isClosed = false;
@@ -45,14 +45,14 @@ export class DashboardStreams {
   open(take: () => ServerResponse, window: TimeWindow, viewer: Viewer): void {
     if (this.#isClosed) throw new HoldfastError('HF_UNAVAILABLE');
     if (this.#open.size >= STREAMS_MAX) {
-      throw new HoldfastError('HF_OVERLOADED', { detail: `${STREAMS_MAX} dashboards are open` });
+      throw new HoldfastError('HF_OVERLOADED', { detail: `${STREAMS_MAX} consoles are open` });
     }
     const response = take();
     // The page was closed while its key was checked, so there is no further `close` event.
     if (response.destroyed) return;
     this.#open.add(response);
     response.writeHead(200, { 'content-type': 'text/event-stream; charset=utf-8', ...STREAM_FIELDS });
-    const stream = new DashboardStream(response, this.#collector, window, viewer);
+    const stream = new ConsoleStream(response, this.#collector, window, viewer);
     const stop = this.#collector.listen((poll) => stream.poll(poll));
     response.once('close', () => {
       stop();
@@ -66,7 +66,7 @@ export class DashboardStreams {
   }
 }
 
-class DashboardStream {
+class ConsoleStream {
   readonly #response: ServerResponse;
   readonly #collector: Collector;
   readonly #stepMs: number;

@@ -1,4 +1,4 @@
-/** The messages from the admin app to the dashboard page. Types only, because the page imports this file too. */
+/** The messages from the admin app to the console page. Types only, because the page imports this file too. */
 import type { PlanStep } from '@holdfast/client';
 import type { Level, Verdict } from '../health/verdict.ts';
 

@@ -148,7 +148,7 @@ export class HttpClusterSource implements ClusterSource {
       const text = await readText(response);
       return response.statusCode === 200 ? text : undefined;
     } catch {
-      // The dashboard shows the gateway as down.
+      // The console shows the gateway as down.
       return undefined;
     }
   }
@@ -159,7 +159,7 @@ export class HttpClusterSource implements ClusterSource {
       if (response.ok) return await read(response);
       await response.arrayBuffer();
     } catch {
-      // A process that does not respond is not an error; the dashboard shows it.
+      // A process that does not respond is not an error; the console shows it.
     }
     return undefined;
   }

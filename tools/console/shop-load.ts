@@ -126,7 +126,7 @@ export class ShopLoad {
         if (Math.random() < 0.3)
           await shop.set(`sessions/${number(customer)}`, { cart: [] }, { ttlMs: 1_200_000 });
       } catch {
-        // Requests may fail while a leader is away: that is what the dashboard shows.
+        // Requests may fail while a leader is away: that is what the console shows.
       }
       await sleep(pauseMs);
     }

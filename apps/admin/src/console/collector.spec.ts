@@ -47,6 +47,13 @@ it('measures the queues only while a page is open or the metrics are scraped', a
   expect(steps).toEqual([60_000, 5000]);
 });
 
+it('ends a check that waits for a reading when it is closed', async () => {
+  const check = collector.check();
+  await new Promise(setImmediate);
+  collector.close();
+  await expect(check).rejects.toMatchObject({ code: 'HF_UNAVAILABLE' });
+});
+
 it('makes rates of counts, and keeps them', async () => {
   await poll(4);
   const { state, ranges } = collector.latest!;

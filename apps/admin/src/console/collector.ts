@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import { findFaults, findGatewayFaults, type KeyHeat } from '@holdfast/service';
 import type { MetricSource, MetricsText } from '@holdfast/telemetry';
+import { HoldfastError } from '@holdfast/wire';
 import { type Backlog, BACKLOG_WARNING_MS_DEFAULT } from '../health/backlog-findings.ts';
 import type { BackupMonitor } from '../health/backup-monitor.ts';
 import { HEALTH_METRICS } from '../health/health-metrics.ts';
@@ -58,6 +59,8 @@ export class Collector implements MetricSource {
   readonly #backlog: BacklogOptions;
   readonly #webhooks = new WebhookFailures();
   readonly #listeners = new Set<(poll: PollResult) => void>();
+  /** Each ends a check that waits for a reading, which would delay the shutdown of the server. */
+  readonly #checks = new Set<() => void>();
   readonly #starts = new Map<number, { readonly keyspace: number; readonly key: string }>();
   /** For each node, the latest window of sampled keys that is in the history. */
   readonly #windows = new Map<number, number>();
@@ -111,6 +114,7 @@ export class Collector implements MetricSource {
     this.#isClosed = true;
     clearTimeout(this.#timer);
     this.#listeners.clear();
+    for (const cancel of this.#checks) cancel();
   }
 
   /** Calls the listener after each reading until the returned function is called. */
@@ -119,7 +123,7 @@ export class Collector implements MetricSource {
     return () => this.#listeners.delete(listener);
   }
 
-  /** The verdict of the next reading, with queues and backups as they are now. */
+  /** The verdict of the next reading, with queues and backups as they are now. @throws HoldfastError HF_UNAVAILABLE after `close` */
   async check(): Promise<Verdict> {
     const signal = AbortSignal.timeout(CHECK_MS_MAX);
     const { queues, backups } = this.#backlog;
@@ -129,9 +133,17 @@ export class Collector implements MetricSource {
       Promise.all([queues?.refresh(options, signal), backups?.step(0)]),
       once(signal, 'abort'),
     ]);
-    const { promise, resolve } = Promise.withResolvers<PollResult>();
+    const { promise, resolve, reject } = Promise.withResolvers<PollResult>();
+    const cancel = (): void => reject(new HoldfastError('HF_UNAVAILABLE'));
+    if (this.#isClosed) cancel();
+    this.#checks.add(cancel);
     const stop = this.listen(resolve);
-    return (await promise.finally(stop)).state.verdict;
+    try {
+      return (await promise).state.verdict;
+    } finally {
+      stop();
+      this.#checks.delete(cancel);
+    }
   }
 
   addTo(metrics: MetricsText): void {

@@ -92,7 +92,9 @@ function KeyTable({ keys }: { readonly keys: readonly ApiKey[] }) {
               <p key={i}>
                 {grant.ended === true ? (
                   <>
-                    <s>{formatGrant(grant)}</s> ended with its keyspace
+                    <s>{formatGrant(grant)}</s>
+<br />
+ended with its keyspace
                   </>
                 ) : (
                   <code>{formatGrant(grant)}</code>

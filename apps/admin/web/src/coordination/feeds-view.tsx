@@ -40,10 +40,17 @@ const COLUMNS: readonly Column<Feed>[] = [
       </Link>
     ),
   },
-  { title: 'Prefix', kind: 'wrap', cell: ({ prefix }) => prefix !== '' && <code>{prefix}</code> },
-  { title: 'Condition', kind: 'wrap', cell: ({ where }) => where !== undefined && <code>{where}</code> },
+  {
+    title: 'Changes',
+    kind: 'wrap',
+    cell: ({ prefix, where }) => (
+      <span>
+        {prefix === '' ? 'all keys' : <code>{prefix}</code>} {where !== undefined && <code>where {where}</code>}
+      </span>
+    ),
+  },
   { title: 'Events', kind: 'number', cell: ({ events }) => count(events) },
-  { title: 'Age of checkpoint', kind: 'number', cell: ({ lagMs }) => duration(lagMs / 1000) },
+  { title: 'Lag', kind: 'number', cell: ({ lagMs }) => duration(lagMs / 1000) },
   { title: 'Owner', kind: 'wrap', cell: ({ owner }) => owner?.id },
   {
     title: 'Actions',

@@ -716,6 +716,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await tab.seen('there is no expiry to keep');
     await api('PUT', `${path}?ttl=never`, '3');
     await tab.press('Save');
+    await tab.press('Replace it with mine');
     await becomes(path, '2');
     expect((await rowsOf('leaderless', 'fleeting'))[0]?.expires_at).toBeUndefined();
   });

@@ -7,7 +7,7 @@ import type { WriteWaiter } from '../../range/proposals.ts';
 import type { Ranges } from '../../range/ranges.ts';
 import type { Replica } from '../../range/replica.ts';
 import { decodeKeyspaceId, localKeys, decodeUserKey } from '../../base/tree-keys.ts';
-import { nextStepEnd } from '../../range/state/split/local-steps.ts';
+import { nextStepEnd, skipKeptEntries, SKIPS_ENTRIES_VERSION } from '../../range/state/split/local-steps.ts';
 import type { RangeIds } from './range-ids.ts';
 import type { PlacementRecords } from '../placement/placement-records.ts';
 import { hasRoomInMap } from './map-size.ts';
@@ -114,13 +114,12 @@ export class Splits implements Service {
   }
 
   async #step(replica: Replica): Promise<void> {
-    const { tree, settings } = this.#context;
     const { splitting, foreignFrom } = replica.descriptor;
     const key = splitting?.key ?? this.#wanted.get(replica)?.key;
     if (key !== undefined) {
       const right = splitting?.right ?? (await this.#ids.next());
       const from = splitting?.copied ?? localKeys(replica.id).start;
-      const end = await nextStepEnd(tree, replica.id, from, settings.stepRows);
+      const end = await this.#findStepEnd(replica, key, from);
       const wanted = this.#wanted.get(replica);
       if (wanted !== undefined) wanted.right = right;
       // Another leader may have begun it. A client that requests the same split wants to keep it.
@@ -133,11 +132,22 @@ export class Splits implements Service {
           : { kind: 'copy', right, end, isMergeable },
       );
     } else if (foreignFrom !== undefined) {
-      const end = await nextStepEnd(tree, replica.id, foreignFrom, settings.stepRows);
+      const end = await this.#findStepEnd(replica, replica.descriptor.end, foreignFrom);
       this.#propose(replica, replica.descriptor.start, { kind: 'trim', end: end ?? EMPTY_BYTES });
     } else {
       this.#busy.delete(replica);
     }
+  }
+
+  /** @param end of the range after its split */
+  #findStepEnd(
+    { id, descriptor, proposals }: Replica,
+    end: Uint8Array,
+    from: Uint8Array,
+  ): Promise<Uint8Array | undefined> {
+    const { tree, settings } = this.#context;
+    const start = proposals.version < SKIPS_ENTRIES_VERSION ? from : skipKeptEntries(descriptor, end, from);
+    return nextStepEnd(tree, id, start, settings.stepRows);
   }
 
   /** The steps of one split, or of the removal after it, in one term of this leader are a series. */

@@ -153,7 +153,7 @@ export class EntryWriter {
 
   /** Adds the entry of a new row without copies. False if it needs {@link #writeEntries}. */
   #addOnly(entries: RowEntries, userKey: Uint8Array, { key, value, revision }: RowChange): boolean {
-    if (value === undefined || this.right !== undefined || this.#listOrigins(key, revision).length > 0)
+    if (value === undefined || this.right?.has(key) === true || this.#listOrigins(key, revision).length > 0)
       return false;
     const only = entries.findOnly(userKey, value);
     if (only !== undefined) this.batch.piece.put(only.key, revision, only.value);

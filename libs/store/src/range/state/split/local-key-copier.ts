@@ -61,13 +61,13 @@ export class LocalKeyCopier {
       const id = indexOfEntryKey(key);
       const index = this.#indexes.get(id);
       const entry = key.subarray(ENTRY_PREFIX_BYTES);
-      if (index === undefined || !this.#has(dataKey(index.keyspace, index.rowKeys.of(entry)))) return;
+      if (index === undefined || !this.has(dataKey(index.keyspace, index.rowKeys.of(entry)))) return;
       batch.put(encodeEntryKey(right, id, entry), revision, value);
     } else if (isExpiryKey(key)) {
       // That of a record is written with its copy.
       if (isExpiryOfRecord(key)) return;
       const { dueMs, key: row } = readExpiryKey(key);
-      if (this.#has(row)) batch.put(encodeExpiryKey(right, dueMs, row), revision, EMPTY_BYTES);
+      if (this.has(row)) batch.put(encodeExpiryKey(right, dueMs, row), revision, EMPTY_BYTES);
     } else if (isIdempotencyKey(key)) {
       const isNeeded = writtenKeysIn(value).some((keys) => isRecordWithin(this.#rows, keys));
       if (isNeeded) this.#put(encodeRecordKey(right, key.subarray(LOCAL_HEAD_BYTES)), value, revision, batch);
@@ -87,7 +87,7 @@ export class LocalKeyCopier {
     revision: number,
     batch: WriteBatch,
   ): void {
-    if (!this.#has(row) || !this.#isCopied(encodeEntryKey(this.#left, index, entry))) return;
+    if (!this.has(row) || !this.#isCopied(encodeEntryKey(this.#left, index, entry))) return;
     const key = encodeEntryKey(this.splitting.right, index, entry);
     if (value === undefined) batch.delete(key, revision);
     else batch.put(key, revision, value);
@@ -95,7 +95,7 @@ export class LocalKeyCopier {
 
   /** A row expires. */
   rowExpires(row: Uint8Array, dueMs: number, revision: number, batch: WriteBatch): void {
-    if (!this.#has(row) || !this.#isCopied(encodeExpiryKey(this.#left, dueMs, row))) return;
+    if (!this.has(row) || !this.#isCopied(encodeExpiryKey(this.#left, dueMs, row))) return;
     batch.put(encodeExpiryKey(this.splitting.right, dueMs, row), revision, EMPTY_BYTES);
   }
 
@@ -123,7 +123,8 @@ export class LocalKeyCopier {
     if (dueMs !== 0) batch.put(encodeExpiryKey(this.splitting.right, dueMs, key), revision, EMPTY_BYTES);
   }
 
-  #has(row: Uint8Array): boolean {
+  /** Whether the row goes to the right half. */
+  has(row: Uint8Array): boolean {
     return isWithin(this.#rows, row);
   }
 

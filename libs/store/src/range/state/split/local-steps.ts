@@ -1,4 +1,4 @@
-import { EMPTY_BYTES, isWithin, type RangeId } from '@holdfast/io';
+import { compareBytes, EMPTY_BYTES, isWithin, minKey, type RangeId } from '@holdfast/io';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
 import { writtenKeysIn } from '../writes/idempotency-record.ts';
 import { readExpiry } from '../../../base/stored-value.ts';
@@ -8,6 +8,7 @@ import {
   dataKey,
   ENTRY_PREFIX_BYTES,
   encodeExpiryKey,
+  entryKeys,
   indexOfEntryKey,
   isDataKey,
   isEntryKey,
@@ -58,6 +59,31 @@ export async function nextStepEnd(
   }
 }
 
+/** The first format whose replicas use {@link skipKeptEntries}. Older ones would read all those entries in one step. */
+export const SKIPS_ENTRIES_VERSION = 7;
+
+/**
+ * Where a step from `from` has to begin. It has nothing to do for the entries of keyspaces that stay in the range as a whole, which can
+ * be millions.
+ *
+ * @param end of the range after its split
+ */
+export function skipKeptEntries(
+  { id, start, indexes }: RangeDescriptor,
+  end: Uint8Array,
+  from: Uint8Array,
+): Uint8Array {
+  let position = from;
+  for (const index of indexes.toSorted((a, b) => a.id - b.id)) {
+    const isKept =
+      compareBytes(start, dataKey(index.keyspace, EMPTY_BYTES)) <= 0 &&
+      compareBytes(dataKey(index.keyspace + 1, EMPTY_BYTES), end) <= 0;
+    const entries = entryKeys(id, index.id);
+    if (isKept && isWithin(entries, position)) position = entries.end;
+  }
+  return position;
+}
+
 /** Copies the local keys that are not copied yet, up to `end`, for the right half of a split. */
 export async function copyLocalKeys(
   tree: Tree,
@@ -67,7 +93,10 @@ export async function copyLocalKeys(
   batch: WriteBatch,
 ): Promise<void> {
   const right = new LocalKeyCopier(left, splitting);
-  const cursor = tree.iterator({ start: splitting.copied, end });
+  const cursor = tree.iterator({
+    start: minKey(end, skipKeptEntries(left, splitting.key, splitting.copied)),
+    end,
+  });
   try {
     while (cursor.next() || (await cursor.load())) {
       right.copy(cursor.key, cursor.value, cursor.revision, batch);
@@ -89,7 +118,7 @@ export async function trimLocalKeys(
   const indexes = new Map(
     range.indexes.map(({ id, keyspace, fields }) => [id, { keyspace, rowKeys: new EntryRowKeys(fields) }]),
   );
-  const cursor = tree.iterator({ start: from, end });
+  const cursor = tree.iterator({ start: minKey(end, skipKeptEntries(range, range.end, from)), end });
   try {
     while (cursor.next() || (await cursor.load())) {
       const { key } = cursor;

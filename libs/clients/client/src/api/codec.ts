@@ -1,4 +1,4 @@
-import { copyBytes, decodeUtf8, encodeUtf8, utf8 } from '@holdfast/io';
+import { briefUtf8, copyBytes, decodeUtf8, encodeUtf8 } from '@holdfast/io';
 import { hasBigintJson, parseExactJson, stringifyExactJson } from '@holdfast/json';
 import { HoldfastError } from '@holdfast/wire';
 import { JSON_CODEC_CALL } from './arguments/generated/signatures.ts';
@@ -79,7 +79,7 @@ function jsonCodec(bigint: boolean): Codec<unknown> {
       }
       if (encoded === undefined) return refuse('the value has no JSON form');
       // `JSON.stringify` escapes lone surrogates, so this is always exact.
-      return utf8(encoded);
+      return briefUtf8(encoded);
     },
     decode(value) {
       const decoded = decodeUtf8(value) ?? refuse('the value is not valid UTF-8');

@@ -13,7 +13,7 @@ import { KeyspaceGuard } from './same-keyspace.ts';
 /** Maximum size of the keys and values in one batch, in bytes, unless a single value is larger. With base64, its request stays below the 1 MB that proxies accept. */
 const BATCH_BYTES_MAX = 512 * 1024;
 /** Maximum number of rows in one batch. The record of its idempotency key must have room for their results. */
-const BATCH_ROWS_MAX = 1000;
+export const IMPORT_BATCH_ROWS_MAX = 1000;
 /** Maximum number of concurrent batches. */
 const BATCHES_MAX = 4;
 /** The client library retries a write under one idempotency key until this deadline, which outlasts a failover. Milliseconds. */
@@ -130,7 +130,7 @@ export async function importRows(
     write,
     keyOf: ({ entry }) => entry.key.toString('latin1'),
     sizeOf: ({ entry }) => entry.bytes.length + 2 * (entry.key.length + keyspace.length),
-    batchRowsMax: BATCH_ROWS_MAX,
+    batchRowsMax: IMPORT_BATCH_ROWS_MAX,
     batchBytesMax: BATCH_BYTES_MAX,
     concurrency: BATCHES_MAX,
     onSending(lastRow) {

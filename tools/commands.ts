@@ -77,9 +77,9 @@ const BENCH: Cases = {
     file: 'tools/bench/bulk/main.ts',
     needsBuild: true,
   },
-  patches: {
-    about: 'patches beside puts, and beside a get with a conditional put',
-    file: 'tools/bench/patches.ts',
+  interfaces: {
+    about: 'every feature through plain HTTP, both clients, the command line and the API of DynamoDB',
+    file: 'tools/bench/interfaces/main.ts',
     needsBuild: true,
   },
   schemas: {
@@ -137,11 +137,6 @@ const BENCH: Cases = {
   'deno-kv': {
     about: 'the clients of Deno KV against the gateway, beside denokv',
     file: 'tools/bench/deno-kv.ts',
-    needsBuild: true,
-  },
-  dynamodb: {
-    about: 'the API of DynamoDB beside the REST routes, and beside dynalite',
-    file: 'tools/bench/dynamodb.ts',
     needsBuild: true,
   },
   engine: {

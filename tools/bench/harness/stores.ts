@@ -1,4 +1,5 @@
 /** The stores that a benchmark of applications compares, each behind its usual client in this process. */
+import { randomBytes } from 'node:crypto';
 import { mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -97,9 +98,16 @@ async function startHoldfast(
   };
   const directory = mkdtempSync(join(tmpdir(), 'holdfast-bench-'));
   stack.defer(() => rmSync(directory, { recursive: true, force: true }));
+  const settings = { HOLDFAST_WRAPPING_KEY: randomBytes(32).toString('hex') };
   const nodeFlags = profiles === undefined ? [] : [INSPECT_FLAG];
   const { target, children } = stack.adopt(
-    await holdfastHttp.start({ directory, root: join(root, '.holdfast', 'servers'), nodeFlags, gateways }),
+    await holdfastHttp.start({
+      directory,
+      root: join(root, '.holdfast', 'servers'),
+      nodeFlags,
+      gateways,
+      settings,
+    }),
     (running) => running.stop(),
   );
   if (target.kind !== 'holdfast-http') throw new Error('the system has no gateway');

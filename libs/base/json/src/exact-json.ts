@@ -11,11 +11,11 @@ interface SourceTextAccess {
 }
 const json = JSON as unknown as SourceTextAccess;
 
-/**
- * Finds every number that a double may not represent: 16 or more digits, or an exponent with three. Matches inside of
- * strings are checked again. Most documents have none, and cost one pass of a regular expression.
- */
-const LONG_NUMBER = /[\d.]{16}|\d[eE][+-]?\d{3,}(?=[\s,\]}]|$)/;
+/** A number that a double may not represent: 16 or more digits, or an exponent with three. */
+const LONG_NUMBER = String.raw`\s*-?(?:[\d.]{16}|[\d.]{1,15}[eE][+-]?\d{3})`;
+/** Matches inside of strings are checked again. Without the first character, every digit of a string would begin an attempt. */
+const LONG_PART = new RegExp(`[:,[]${LONG_NUMBER}`);
+const LONG_DOCUMENT = new RegExp(`^${LONG_NUMBER}`);
 /** The next string or number, when applied outside of strings in a valid document. */
 const STRING_OR_NUMBER = /"|-?\d[\d.eE+-]*/g;
 const INTEGER = /^-?\d+$/;
@@ -59,7 +59,7 @@ const COLON = /\s*:/y;
  * @throws SyntaxError for invalid JSON. RangeError for a number that is not representable.
  */
 export function parseExactJson(text: string, bigint = false): unknown {
-  if (bigint && LONG_NUMBER.test(text)) return parseJsonNumbers(text, parseExactNumber);
+  if (bigint && mayHaveLongNumber(text)) return parseJsonNumbers(text, parseExactNumber);
   const value = parseJson(text);
   if (!bigint && losesDigits(text)) throw new RangeError(CHANGED);
   return value;
@@ -73,7 +73,7 @@ export function parseExactJson(text: string, bigint = false): unknown {
  */
 export function parseExactNumber(source: string): number | bigint {
   const value = Number(source);
-  if (!LONG_NUMBER.test(source)) return value;
+  if (!LONG_DOCUMENT.test(source)) return value;
   if (INTEGER.test(source) && !Number.isSafeInteger(value)) return BigInt(source);
   if (String(value) === source || isExact(source)) return value;
   throw new RangeError(CHANGED);
@@ -93,12 +93,12 @@ export function parseJsonNumbers(text: string, convert: (source: string, value: 
 
 /** A quick test: `JSON.parse` cannot change a number of a document for which it is false. */
 export function mayHaveLongNumber(text: string): boolean {
-  return LONG_NUMBER.test(text);
+  return LONG_PART.test(text) || LONG_DOCUMENT.test(text);
 }
 
 /** Whether `JSON.parse` would change a number of this valid document. */
 export function losesDigits(text: string): boolean {
-  return LONG_NUMBER.test(text) && !findNumbers(text).every(([source]) => isExact(source));
+  return mayHaveLongNumber(text) && !findNumbers(text).every(([source]) => isExact(source));
 }
 
 const CHANGED = 'a number in it has more digits than a JavaScript number can hold';

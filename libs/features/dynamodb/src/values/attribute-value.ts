@@ -40,7 +40,8 @@ const EMPTY_SETS = {
 
 /** A new item without a prototype, with the attributes of the sources. Later sources override earlier ones. */
 export function createItem(...sources: readonly (Item | undefined)[]): Record<string, Value> {
-  return Object.assign(Object.create(null) as Record<string, Value>, ...sources) as Record<string, Value>;
+  // The result of `Object.create(null)` is a hash table, which V8 takes twice as long to fill, enumerate and serialize.
+  return Object.assign(Object.setPrototypeOf({}, null) as object, ...sources) as Record<string, Value>;
 }
 
 /** The type of a value that has been validated. */
@@ -89,7 +90,7 @@ export class ValueCount {
 /** Validates the attributes of a request. @throws DynamoDbError */
 export function readItem(json: unknown, count = new ValueCount(), depth = 1): Item {
   if (!isObject(json)) throw malformed('Attributes must be a JSON object');
-  const item = Object.create(null) as Record<string, Value>;
+  const item = createItem();
   for (const name in json) {
     if (name === '' && depth === 1) throw invalidParameter('Empty attribute name');
     item[readText(name)] = readValue(json[name], count, depth);

@@ -99,7 +99,7 @@ export function encodeItem(item: Item, bytesMax = VALUE_BYTES_MAX): Uint8Array {
 export function decodeItem(bytes: Uint8Array): Item | undefined {
   const json = parseDocument(bytes);
   if (!isMap(json)) return undefined;
-  const item = Object.create(null) as Record<string, Value>;
+  const item = createItem();
   let bytesLeft = GROWTH * ITEM_BYTES_MAX;
   for (const name in json) {
     const member = json[name];
@@ -123,7 +123,7 @@ export function decodeItem(bytes: Uint8Array): Item | undefined {
 /** A patch of another protocol puts the members that it sets beside the packed ones. */
 function overlay(packed: Value | undefined, added: Value): Value {
   if (packed?.M === undefined || added.M === undefined) return added;
-  const members = Object.assign(Object.create(null) as Record<string, Value>, packed.M);
+  const members = createItem(packed.M);
   for (const name in added.M) members[name] = overlay(members[name], added.M[name]);
   return { M: members };
 }
@@ -152,7 +152,7 @@ function isMap(json: unknown): json is Readonly<Record<string, unknown>> {
 }
 
 function toItem(json: Readonly<Record<string, unknown>>): Record<string, Value> {
-  const item = Object.create(null) as Record<string, Value>;
+  const item = createItem();
   for (const name in json) item[name] = toValue(json[name]);
   return item;
 }

@@ -19,7 +19,6 @@ const COMMANDS: Readonly<Record<string, RegExp>> = {
   'holdfast cluster members': /^3 +voter +yes/m,
   'holdfast status --admin http://ADMIN:7800': /^3 +serving +yes/m,
   'holdfast range explain KEYSPACE KEY': /^RANGE +FROM/,
-  'holdfast doctor': /^ok /m,
   'holdfast job list': /backup-drill .*failed/,
   'holdfast job show ID': /"error":/,
   'holdfast job schedule list': /NAME/,
@@ -27,6 +26,8 @@ const COMMANDS: Readonly<Record<string, RegExp>> = {
   'holdfast job start backup-drill': /backup-drill .*done/,
   'holdfast job retry ID': /backup-drill .*done/,
   'holdfast job start integrity-scan': /integrity-scan .*done/,
+  // Only now, because it reports the drill that had failed.
+  'holdfast doctor': /^ok /m,
   'holdfast keyspace status NAME': /^3 /m,
   'holdfast keyspace delete NAME': /carts/,
   'holdfast audit list -n 200': /keyspace\.delete +applied/,
@@ -98,7 +99,7 @@ it('the commands show and do what the pages say', async () => {
       program === 'curl'
         ? { code: 0, out: (await run('curl', ['--fail', ...args])).stdout, err: '' }
         : await holdfast(...args);
-    expect.soft(code, `${line}\n${err}`).toBe(0);
+    expect.soft(code, `${line}\n${out}${err}`).toBe(0);
     expect.soft(out, line).toMatch(output);
   }
 

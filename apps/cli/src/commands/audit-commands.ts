@@ -149,13 +149,13 @@ async function list(options: FilterOptions & { readonly limit: number }, output:
 async function exportRecords(options: ExportOptions, output: Output): Promise<void> {
   const { after, format, otlpEndpoint } = options;
   await using gateway = new HttpConnection(resolveHttpTarget(options));
-  if (after !== undefined) {
-    const oldest = (await fetchPage(gateway, { limit: 1 })).records.at(0)?.sequence ?? 0;
-    if (oldest > after + 1)
-      output.note(
-        `Warning: the records ${after + 1} to ${oldest - 1} have been removed, so the export has a gap.`,
-      );
-  }
+  const oldest =
+    after === undefined ? 0 : ((await fetchPage(gateway, { limit: 1 })).records.at(0)?.sequence ?? 0);
+  const gap =
+    after !== undefined && oldest > after + 1
+      ? `the records ${after + 1} to ${oldest - 1} have been removed, so the export has a gap`
+      : undefined;
+  if (gap !== undefined && options.follow === true) output.note(`Warning: ${gap}.`);
   for await (const { records, head } of readPages(gateway, options, after)) {
     if (after !== undefined && after > head.sequence) {
       const detail = `the log ends at ${head.sequence}, before --after ${after}. It may belong to a restored cluster: export it from its beginning`;
@@ -167,6 +167,8 @@ async function exportRecords(options: ExportOptions, output: Output): Promise<vo
     else for (const record of records) output.json(record);
     await output.flush?.();
   }
+  if (gap !== undefined && options.follow !== true)
+    throw new ClusterError({ status: 409, code: 'audit', detail: gap, outcome: 'not_applied' });
 }
 
 /** @throws ClusterError unless the receiver has accepted all records */

@@ -295,7 +295,7 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
         mimeType: 'text/csv',
         buffer: Buffer.from('id,size\n1,5" disk\n'),
       });
-      await expectInView(alert('Set “Quotes” to text'));
+      await expectInView(alert('Add the setting “Quotes: text”'));
     });
 
     it('explains a key with curly quotes, and lets a key without the role monitor see its data', async () => {

@@ -9,6 +9,8 @@ interface Decoder {
 declare const TextDecoder: { new (label: string, options: { fatal: boolean; ignoreBOM: boolean }): Decoder };
 
 interface EncodingOptions {
+  /** How the user names an encoding, for the error. Default: with `--encoding`. */
+  readonly advice?: string;
   /** A label of the WHATWG Encoding Standard, such as `windows-1252`. A byte order mark overrides it. Default: UTF-8. */
   readonly encoding?: string | undefined;
 }
@@ -63,7 +65,8 @@ class FileDecoder {
     const advice =
       options === undefined
         ? 'save the file as UTF-8'
-        : 'name the encoding of the file, such as --encoding windows-1252 or --encoding utf-16le';
+        : (options.advice ??
+          'name the encoding of the file, such as --encoding windows-1252 or --encoding utf-16le');
     try {
       this.#decoder = new TextDecoder(label, settings);
     } catch {

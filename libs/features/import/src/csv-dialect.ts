@@ -1,3 +1,4 @@
+import { quoteForShell } from '@holdfast/io';
 import { InputError } from './input.ts';
 
 /** The delimiters that are detected. */
@@ -7,6 +8,8 @@ const SAMPLE_CHARS = 64 * 1024;
 
 /** How a file of CSV is written. */
 export interface CsvDialect {
+  /** What advice calls an option, and its value. Default: as on the command line. */
+  readonly nameOption?: ((option: AdvisedOption, value?: string) => string) | undefined;
   /** One character. Default: that of a first line such as `sep=;`, or else a comma, semicolon, tab or `|`, as in the header. */
   readonly delimiter?: string | undefined;
   /** The lines above the header, such as a title. */
@@ -63,6 +66,17 @@ export function detectLayout(head: string, isWhole: boolean, dialect: CsvDialect
   if (best.score > second.score || !header.includes(best.delimiter))
     return { delimiter: best.delimiter, preamble };
   throw new InputError(
-    `the delimiter could be ${JSON.stringify(best.delimiter)} or ${JSON.stringify(second.delimiter)}; choose it with --delimiter`,
+    `the delimiter could be ${JSON.stringify(best.delimiter)} or ${JSON.stringify(second.delimiter)}; choose it with ${nameOption(dialect, 'delimiter')}`,
+  );
+}
+
+/** An option that an error can suggest, by its name on the command line. */
+export type AdvisedOption = 'decimal' | 'delimiter' | 'null' | 'quotes' | 'skip-lines' | 'trim';
+
+/** An option and its value, as the user of this import sets them. */
+export function nameOption(dialect: CsvDialect, option: AdvisedOption, value?: string): string {
+  return (
+    dialect.nameOption?.(option, value) ??
+    (value === undefined ? `--${option}` : `--${option} ${quoteForShell(value)}`)
   );
 }

@@ -18,7 +18,7 @@ import { formatTypeOption } from './csv-writer.ts';
 import { InputError, type Unreadable } from './input.ts';
 import type { JsonRecord } from './json-records.ts';
 import { type CsvRecord, parseCsv } from './parse-csv.ts';
-import type { CsvDialect } from './csv-dialect.ts';
+import { type CsvDialect, nameOption } from './csv-dialect.ts';
 
 export interface CsvOptions extends CsvDialect {
   /** The decimal separator of all numbers. Without it, only numbers of JSON are read, except for those like `1.200`. */
@@ -49,8 +49,6 @@ export interface Column extends Omit<InferredColumn, 'types'> {
 }
 
 const EMPTY_FIELD = [''];
-const HEADER_ADVICE =
-  'If a title is above the header, omit its lines with --skip-lines; otherwise check the header and --delimiter';
 const ALL_TYPES = Object.values(JsonType).reduce<number>((all, type) => all | type, 0);
 
 /** Chooses the type of each column: that of the options, or one that the schema allows and all cells have. @throws InputError, also for a column in doubt */
@@ -119,7 +117,7 @@ export async function inferColumns(
   for await (const records of readCells(input, options).blocks) records.forEach(add);
   if (misfits > fitting)
     throw new InputError(
-      `${firstMisfit}. The header is ${JSON.stringify(names)} in line ${headerLine}. ${HEADER_ADVICE}`,
+      `${firstMisfit}. The header is ${JSON.stringify(names)} in line ${headerLine}. ${adviseOnHeader(options)}`,
     );
   const columns = (names ?? []).map((name, i) => ({ name, ...inferences[i].conclude(options.decimal) }));
   // Above columns of text, only the gap tells a title from a header. A column of the key shows that it is the header.
@@ -127,7 +125,7 @@ export async function inferColumns(
   const isSettled = options.skipLines !== undefined || (options.key?.length ?? 0) > 0;
   if (hasGap && !isSettled && columns.every(({ types, doubt }) => types[0] === 'string' && !doubt))
     throw new InputError(
-      `line ${headerLine} stands apart, and may be a title: add --skip-lines ${firstLines[0] - 1}, or --skip-lines 0 if it is the header`,
+      `line ${headerLine} stands apart, and may be a title: add ${nameOption(options, 'skip-lines', String(firstLines[0] - 1))}, or ${nameOption(options, 'skip-lines', '0')} if it is the header`,
     );
   return columns;
 }
@@ -170,8 +168,8 @@ export function readCsvRecords(
       if (json === undefined) {
         let reason = `its field ${JSON.stringify(name)} is not of the type ${type}`;
         if (type === 'number' && decimal === undefined && /\d[.,]\d/.test(text))
-          reason += ': choose the decimal separator with --decimal';
-        else if (MISSING_WORD.test(text)) reason += `: add --null ${quoteForShell(text)}`;
+          reason += `: choose the decimal separator with ${nameOption(options, 'decimal')}`;
+        else if (MISSING_WORD.test(text)) reason += `: add ${nameOption(options, 'null', text)}`;
         return { line, reason };
       }
       if (isMissing && !keepsNull) continue;
@@ -237,12 +235,17 @@ function fits(type: ColumnType, schema: Schema, name: string): boolean {
   return (allowed & (type.startsWith('number') ? JsonType.number : JsonType.boolean)) !== 0;
 }
 
-function checkHeader(cells: readonly Cell[], { key = [], types = new Map() }: CsvOptions): readonly string[] {
+function adviseOnHeader(dialect: CsvDialect): string {
+  return `If a title is above the header, omit its lines with ${nameOption(dialect, 'skip-lines')}; otherwise check the header and ${nameOption(dialect, 'delimiter')}`;
+}
+
+function checkHeader(cells: readonly Cell[], options: CsvOptions): readonly string[] {
+  const { key = [], types = new Map() } = options;
   const names = new Set<string>();
   for (const { text, isQuoted } of cells) {
     if (!isQuoted && text !== text.trim())
       throw new InputError(
-        `the header has spaces around the name ${JSON.stringify(text)}; remove those around all fields with --trim, or omit a title with --skip-lines`,
+        `the header has spaces around the name ${JSON.stringify(text)}; remove those around all fields with ${nameOption(options, 'trim')}, or omit a title with ${nameOption(options, 'skip-lines')}`,
       );
     if (text !== '' && names.has(text))
       throw new InputError(`the header has the column ${JSON.stringify(text)} twice`);
@@ -251,6 +254,6 @@ function checkHeader(cells: readonly Cell[], { key = [], types = new Map() }: Cs
   const absent = [...key, ...types.keys()].find((name) => !names.has(name));
   if (absent === undefined) return cells.map(({ text }) => text);
   throw new InputError(
-    `the header has no column ${JSON.stringify(absent)}; its columns are ${JSON.stringify([...names])}. ${HEADER_ADVICE}`,
+    `the header has no column ${JSON.stringify(absent)}; its columns are ${JSON.stringify([...names])}. ${adviseOnHeader(options)}`,
   );
 }

@@ -38,7 +38,7 @@ export function toDocuments(
     if (problem !== undefined) {
       return {
         line,
-        reason: `it is not valid JSON: ${problem}${count === 1 && !text.startsWith('{') ? '; for CSV, add --format csv' : ''}`,
+        reason: `it is not valid JSON: ${problem}${count === 1 && !text.startsWith('{') ? '; for CSV, give the file a name that ends with .csv, or use holdfast import --format csv' : ''}`,
       };
     }
     const key =
@@ -85,7 +85,7 @@ function describeKeyProblem(field: string, value = ''): string {
   const paths = members.map((name) => `${field}.${name}`).join();
   return paths === '' || paths.length > SUGGESTION_CHARS_MAX
     ? `${field} must be a number or a string that is not empty`
-    : `${field} is an object, so name its members as the fields of the key: --key ${quoteForShell(paths)}`;
+    : `${field} is an object, so name its members as the fields of the key: holdfast import --key ${quoteForShell(paths)}`;
 }
 
 /** The JSON text of a field. A member with the whole name takes precedence over a path. */

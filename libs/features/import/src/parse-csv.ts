@@ -1,7 +1,7 @@
 import { CsvError, parse } from 'csv-parse';
 import { Blocks } from './blocks.ts';
 import type { Cell } from './column-types.ts';
-import { type CsvDialect, detectLayout } from './csv-dialect.ts';
+import { type CsvDialect, detectLayout, nameOption } from './csv-dialect.ts';
 import { unescapeFormula } from './csv-writer.ts';
 import { InputError, prepend } from './input.ts';
 
@@ -9,7 +9,6 @@ import { InputError, prepend } from './input.ts';
 const CSV_RECORD_BYTES_MAX = 4 * 1024 * 1024;
 /** No text of this length exceeds that limit. */
 const PLAIN_CHARS_MAX = CSV_RECORD_BYTES_MAX / 4;
-const QUOTES_ADVICE = 'Add --quotes text if quotes are ordinary characters in this file';
 
 export interface CsvRecord {
   /** An empty line has one. */
@@ -87,6 +86,7 @@ class RecordReader {
   /** @param texts the rest of the file, from the beginning of a record */
   async *parse(texts: AsyncIterable<string>): AsyncGenerator<readonly CsvRecord[]> {
     const { delimiter, quotes, trim = false } = this.#dialect;
+    const advice = `Add ${nameOption(this.#dialect, 'quotes', 'text')} if quotes are ordinary characters in this file`;
     // Inside of quotes, the parser counts CRLF as two lines.
     let surplusLines = -this.#line;
     const records: CsvRecord[] = [];
@@ -108,7 +108,7 @@ class RecordReader {
             (this.#width === 1 || ('\t|'.includes(delimiter) && text.includes(delimiter)))
           )
             throw new InputError(
-              `line ${lines - surplusLines - countLineEnds(text)}: a field begins with a quote that encloses lines that could be records. ${QUOTES_ADVICE}, or --quotes csv if that is one field`,
+              `line ${lines - surplusLines - countLineEnds(text)}: a field begins with a quote that encloses lines that could be records. ${advice}, or ${nameOption(this.#dialect, 'quotes', 'csv')} if that is one field`,
             );
         }
         return this.#toCell(text, quoting);
@@ -133,13 +133,13 @@ class RecordReader {
         );
       }
       if (error.code === 'CSV_QUOTE_NOT_CLOSED')
-        throw new InputError(`line ${line}: a quote is not closed. ${QUOTES_ADVICE}`);
+        throw new InputError(`line ${line}: a quote is not closed. ${advice}`);
       if (error.code === 'INVALID_OPENING_QUOTE')
         throw new InputError(
-          `line ${parser.info.lines - surplusLines}: a field has a quote, but does not begin with one. ${QUOTES_ADVICE}, or --trim if spaces precede it, or write "007" for a formula such as ="007"`,
+          `line ${parser.info.lines - surplusLines}: a field has a quote, but does not begin with one. ${advice}, or ${nameOption(this.#dialect, 'trim')} if spaces precede it, or write "007" for a formula such as ="007"`,
         );
       const message = error.message.replace(/(?<= line )\d+/, (one) => String(Number(one) - surplusLines));
-      throw new InputError(error.code.endsWith('_QUOTE') ? `${message}. ${QUOTES_ADVICE}` : message);
+      throw new InputError(error.code.endsWith('_QUOTE') ? `${message}. ${advice}` : message);
     };
     for await (const text of texts) {
       check(await new Promise((resolve) => parser.write(text, resolve)));

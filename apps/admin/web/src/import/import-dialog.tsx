@@ -26,7 +26,7 @@ import { useProblem } from '../parts/late-problems.tsx';
 import { Modal } from '../parts/modal.tsx';
 import { Problem } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
-import { nameControls } from './name-controls.ts';
+import { nameOption } from './name-option.ts';
 import { checkKeys, type ImportPlan, isCsv, type Pass, readDocuments, readText } from './read-file.ts';
 import { writeDocuments } from './write-documents.ts';
 
@@ -119,7 +119,7 @@ function useWork<T>(work: (signal: AbortSignal) => Promise<T>, inputs: readonly 
 export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
   const share = useSignal(0);
   const onProgress = (read: number): void => void (share.value = read);
-  const csvOptions = useSignal<CsvOptions & { readonly encoding?: string }>({});
+  const csvOptions = useSignal<CsvOptions & { readonly encoding?: string }>({ nameOption });
   const types = useSignal<ReadonlyMap<string, ColumnType>>(new Map());
   const chosenKey = useSignal<readonly string[] | undefined>(undefined);
   const replaces = useSignal(false);
@@ -223,7 +223,7 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
         <p role="status">
           {phase}: {quantity(written, 'row')} written, {refused.toLocaleString('en')} refused.
         </p>
-        <Problem text={nameControls(problem.value)} />
+        <Problem text={problem.value} />
         {isOver && refused > 0 && <Report refusals={refusals} count={refused} name={file.name} />}
         <div class="buttons">
           <button
@@ -355,9 +355,7 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
           <ul aria-label="First keys">
             {records.map((record, i) => (
               <li key={i} class={'key' in record ? 'key' : 'problem'}>
-                {'key' in record
-                  ? record.key
-                  : `Line ${record.line} will be refused: ${nameControls(record.reason)}`}
+                {'key' in record ? record.key : `Line ${record.line} will be refused: ${record.reason}`}
               </li>
             ))}
           </ul>
@@ -458,7 +456,7 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
           ),
         )}
       </div>
-      <Problem text={nameControls(inspected.problem ?? preview.problem ?? problem.value)} />
+      <Problem text={inspected.problem ?? preview.problem ?? problem.value} />
       <div class="buttons">
         <button type="button" onClick={onClose}>
           Cancel
@@ -497,7 +495,7 @@ function Report({
           empty=""
           columns={[
             { title: 'Line', cell: ({ line }) => line },
-            { title: 'Reason', kind: 'wrap', cell: ({ message }) => nameControls(message) },
+            { title: 'Reason', kind: 'wrap', cell: ({ message }) => message },
           ]}
         />
       </div>

@@ -44,7 +44,8 @@ export function isCsv({ name }: File): boolean {
 
 /** @throws InputError, EncodingError */
 export function readText(pass: Pass): AsyncIterable<string> {
-  return decodeFileChunks(readBytes(pass), pass.file.name, pass);
+  const advice = 'choose its encoding with the setting “Encoding”';
+  return decodeFileChunks(readBytes(pass), pass.file.name, { encoding: pass.encoding, advice });
 }
 
 /** The bytes of a file, decompressed if they begin like gzip. @throws InputError */

@@ -37,10 +37,7 @@ describe('the heatmap', () => {
   });
 
   it('has one row for all keys of a queue or a lock, with its name', () => {
-    history.add(
-      START,
-      heat(500, ['qmails\0e1', 'qmails\0d2', 'ljob/é\0\u00021', 'pfeed/search\0p', 'nfeed']),
-    );
+    history.add(START, heat(500, ['qmails\0e1', 'qmails\0d2', 'ljob/é\0\u00021', 'pfeed/search\0p', 'qma']));
     const show = (owner: number | undefined) =>
       buildHeatmap(history.columns, { ...options, internal: new Map([[1, { name: '_leases', owner }]]) });
     const { rows, cells, columns } = show(7);

@@ -27,7 +27,10 @@ export function buildHeatmap(columns: readonly HeatColumn[], options: HeatmapOpt
   const merge = ([key, operations]: KeyCount): KeyCount => {
     const found = internal?.get(parseTreeKey(key).keyspace);
     return [
-      found === undefined ? key : key.slice(0, PREFIX_BYTES) + toObjectKey(found, key.slice(PREFIX_BYTES)),
+      found === undefined
+        ? key
+        : key.slice(0, PREFIX_BYTES) +
+          toObjectKey(found, key.slice(PREFIX_BYTES), key.length >= SAMPLED_BYTES_MAX),
       operations,
     ];
   };

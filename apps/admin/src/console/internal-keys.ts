@@ -26,8 +26,10 @@ export function findInternal(all: readonly KeyspaceInfo[]): ReadonlyMap<number, 
   );
 }
 
-/** The beginning that all keys of one object share. It is empty for rows that belong to none. */
-export function toObjectKey({ owner }: InternalKeyspace, key: string): string {
+/** The beginning that all keys of one object share. It is empty for rows that belong to none. @param isCut only the beginning of the key is known */
+export function toObjectKey({ owner }: InternalKeyspace, key: string, isCut: boolean): string {
+  // A listing is sampled with its prefix, which is no name.
+  if (!isCut && !key.includes('\0')) return '';
   const isNamed = owner !== undefined && (key.startsWith(PRODUCER) || Object.hasOwn(NOUNS, key.charAt(0)));
   return isNamed ? (key.split('\0', 1)[0] ?? '') : '';
 }

@@ -69,7 +69,8 @@ export class BackupMonitor {
     this.#found = undefined;
     try {
       const listed = await backups.list();
-      if (!listed.backups.some(({ identity }) => identity === listed.identity)) return 'their place has none';
+      if (!listed.backups.some(({ identity }) => identity === listed.identity))
+        return 'none is left in the configured place';
     } catch (error) {
       return asError(error).message;
     }

@@ -85,11 +85,16 @@ export function SchedulesPanel({ keyspace }: { readonly keyspace: string }) {
               },
               {
                 title: 'Skipped',
-                kind: 'wrap',
                 cell: ({ skipped }) =>
-                  skipped === undefined
-                    ? NOTHING
-                    : `${dateTime(skipped.from_ms)} to ${dateTime(skipped.until_ms)}`,
+                  skipped === undefined ? (
+                    NOTHING
+                  ) : (
+                    <span>
+                      {dateTime(skipped.from_ms)} to
+                      <br />
+                      {dateTime(skipped.until_ms)}
+                    </span>
+                  ),
               },
               { title: 'Owner', kind: 'wrap', cell: ({ owner }) => owner?.id },
               { title: 'Actions', kind: 'actions', cell: actions },

@@ -291,7 +291,8 @@ describe('every route', () => {
       'ALL v1/gateway/*',
       'GET v1/dashboard/slow-queries',
     ],
-    'It needs samples of keys, which `dashboard.spec.ts` has.': ['GET v1/dashboard/heatmap'],
+    'It needs samples of keys, which `web-console.spec.ts` has.': ['GET v1/dashboard/heatmap'],
+    'It names objects only to their readers, as `cli/health.spec.ts` shows.': ['GET v1/health'],
     'They read no rows.': [
       'GET ',
       'GET assets/:name',
@@ -337,6 +338,25 @@ describe('every route', () => {
     await admin.stop();
     expect(await readAccesses(id)).toEqual(['read vault']);
     expect(await readUsage(kind)).toMatchObject({ scans: 1 });
+  });
+
+  it('that lists the locks of all keyspaces has only those of readable ones, page by page', async () => {
+    const admin = await openAdmin();
+    const names = Array.from({ length: 30 }, (_, i) => `all/${10 + i}`);
+    const locks = ['copy', 'vault'].flatMap((keyspace) => names.map((name) => ({ keyspace, name })));
+    await Promise.all(locks.map((lock) => db.coordination.acquire({ ...lock, ttlMs: 600_000 })));
+    const list = (key: string, after = '') =>
+      send<{ items: object[]; next?: string }>(
+        `GET /admin/v1/dashboard/coordination?kind=locks&prefix=all&after=${after}`,
+        key,
+      );
+    const first = await list(cluster.rootKey);
+    expect(first.next).toBe('vault/all/29');
+    expect([...first.items, ...(await list(cluster.rootKey, first.next)).items]).toMatchObject(locks);
+    const { id, key } = await createKey('all-locks', WRITER);
+    expect((await list(key)).items).toMatchObject(locks.slice(30));
+    await admin.stop();
+    expect(await readAccesses(id)).toEqual(['read vault']);
   });
 
   it('that lists all queues has only those of readable keyspaces, and is audited', async () => {

@@ -34,7 +34,7 @@ it('tells apart the names of a long document, however alike they are', async () 
   await fc.assert(
     fc.property(fc.array(name, { size: 'large' }), (names) => {
       const texts = names.map((one) => JSON.stringify(one));
-      const source = new SourceText(utf8(texts.join('').padEnd(4096)));
+      const source = new SourceText(utf8(texts.join('').padEnd(10_000)));
       let at = 0;
       expect(texts.map((text) => source.name(at, (at += utf8(text).length)))).toEqual(names);
     }),

@@ -2,6 +2,8 @@ import { decodeUtf8 } from '@holdfast/io';
 import { Char, HIGH_BITS, skipPlain, skipPlainWords, skipString, toWords } from './scanner.ts';
 
 const NAME_SLOTS = 64;
+/** A shorter document has too few names to repay their table. */
+const NAMES_BYTES_MIN = 8192;
 
 /**
  * The text at the byte positions that the scanner finds in one document. Decoding the document once and slicing the result is
@@ -73,7 +75,7 @@ export class SourceText {
 
   /** Like {@link string}, for the name of a member. A long document repeats its names, and V8 hashes and interns one string only once. */
   name(start: number, end: number): string {
-    if (this.#words.length === 0) return this.string(start, end);
+    if (this.#bytes.length < NAMES_BYTES_MIN) return this.string(start, end);
     const bytes = this.#bytes;
     const length = end - start - 2;
     const names = (this.#names ??= Array.from({ length: NAME_SLOTS }, () => ''));

@@ -1,4 +1,4 @@
-import { briefUtf8, copyBytes, decodeUtf8, encodeUtf8 } from '@holdfast/io';
+import { briefUtf8, copyBriefly, copyBytes, decodeUtf8, encodeUtf8 } from '@holdfast/io';
 import { hasBigintJson, parseExactJson, stringifyExactJson } from '@holdfast/json';
 import { HoldfastError } from '@holdfast/wire';
 import { JSON_CODEC_CALL } from './arguments/generated/signatures.ts';
@@ -109,7 +109,7 @@ const ALLOCATING_CODECS: ReadonlySet<unknown> = new Set([text, JSON_CODEC, BIGIN
 export function encodeValue<T>(codec: Codec<T>, value: T): Uint8Array {
   const encoded = codec.encode(value);
   check('the result of the codec', encoded, byteArray);
-  return ALLOCATING_CODECS.has(codec) ? encoded : copyBytes(encoded);
+  return ALLOCATING_CODECS.has(codec) ? encoded : copyBriefly(encoded);
 }
 
 /** Why `JSON.stringify` failed: a cycle, a `bigint`, or an error thrown by a `toJSON` method. */

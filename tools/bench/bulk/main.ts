@@ -16,6 +16,7 @@ const USAGE = `npm run bench -- bulk [options]
   --tasks a,b      default ${TASK_NAMES.join(',')}; export, update and delete need import,
                    and set-many-python the environment that \`bash .ci/programs\` installs
   --rows N         default 200000
+  --ranges N       of each table of Holdfast at the start; default 1
   --rounds N       default 3
 ${STORE_USAGE}`;
 
@@ -28,6 +29,7 @@ const { values } = parseArgs({
     help: { type: 'boolean', default: false },
     tasks: { type: 'string', default: TASK_NAMES.join(',') },
     rows: { type: 'string', default: '200000' },
+    ranges: { type: 'string', default: '1' },
     rounds: { type: 'string', default: '3' },
   },
 });
@@ -46,12 +48,13 @@ async function measure(store: Store, tasks: Tasks, name: TaskName): Promise<Run>
   const before = readCpuSeconds();
   const startMs = performance.now();
   let endMs: number | undefined;
-  let getMs = 0;
+  let [getMs, nodeBytes] = [0, 0];
   const probe = async (): Promise<void> => {
     while (endMs === undefined) {
       const sentMs = performance.now();
       await tasks.get();
       getMs = Math.max(getMs, performance.now() - sentMs);
+      if (store.kind === 'holdfast') nodeBytes = Math.max(nodeBytes, store.readNodeBytes());
       await sleep(GET_INTERVAL_MS);
     }
   };
@@ -61,7 +64,12 @@ async function measure(store: Store, tasks: Tasks, name: TaskName): Promise<Run>
   const cpu = Object.entries(readCpuSeconds()).map(
     ([kind, total]) => [`${kind}, µs a row`, (1e6 * (total - before[kind])) / rows] as const,
   );
-  return { seconds: ((endMs ?? 0) - startMs) / 1000, 'slowest get, ms': getMs, ...Object.fromEntries(cpu) };
+  return {
+    seconds: ((endMs ?? 0) - startMs) / 1000,
+    'slowest get, ms': getMs,
+    ...(nodeBytes > 0 && { 'largest node, MiB': nodeBytes / 2 ** 20 }),
+    ...Object.fromEntries(cpu),
+  };
 }
 
 async function main(): Promise<void> {
@@ -71,7 +79,9 @@ async function main(): Promise<void> {
   const stores = await startStores(stack, values);
   const runs = names.map(() => stores.map((): Run[] => []));
   for (let round = 0; round < Number(values.rounds); round++) {
-    const tasks = await Promise.all(stores.map((store) => prepareTasks(store, input, round)));
+    const tasks = await Promise.all(
+      stores.map((store) => prepareTasks(store, input, round, Number(values.ranges))),
+    );
     const order = round % 2 === 0 ? [...stores.keys()] : [...stores.keys()].reverse();
     for (const [task, name] of names.entries())
       for (const i of order) runs[task][i].push(await measure(stores[i], tasks[i], name));

@@ -56,7 +56,7 @@ export function createInput(directory: string, count: number): Input {
   return { rows, file, directory };
 }
 
-export function prepareTasks(store: Store, input: Input, round: number): Promise<Tasks> {
+export function prepareTasks(store: Store, input: Input, round: number, ranges = 1): Promise<Tasks> {
   const tables = {
     imported: `imported${round}`,
     plain: `plain${round}`,
@@ -64,7 +64,7 @@ export function prepareTasks(store: Store, input: Input, round: number): Promise
     python: `python${round}`,
   };
   return store.kind === 'holdfast'
-    ? prepareHoldfast(store, input, tables)
+    ? prepareHoldfast(store, input, tables, ranges)
     : preparePostgres(store, input, tables);
 }
 
@@ -74,9 +74,19 @@ async function prepareHoldfast(
   { db, url, root }: HoldfastStore,
   input: Input,
   tables: Tables,
+  ranges: number,
 ): Promise<Tasks> {
   const { imported, plain, indexed } = tables;
-  for (const table of Object.values(tables)) await db.keyspaces.create(table);
+  for (const table of Object.values(tables)) {
+    await db.keyspaces.create(table);
+    for (let i = 1; i < ranges; i++)
+      await db.cluster.split(
+        table,
+        `k${Math.floor((i * 0x10000) / ranges)
+          .toString(16)
+          .padStart(4, '0')}`,
+      );
+  }
   for (const table of [imported, indexed]) await db.query(`CREATE INDEX by_owner ON ${table} (owner)`);
   const env = { ...process.env, HOLDFAST_URL: url, HOLDFAST_TOKEN: ROOT_KEY };
   const cli = join(root, '.holdfast', 'servers', 'dist', 'cli.js');

@@ -9,7 +9,7 @@ import { HOST } from '@holdfast/launcher';
 import { Pool } from 'pg';
 import { ROOT } from '../../root.ts';
 import { buildOther } from './other-build.ts';
-import { cpuSeconds, listProcessTree } from './process-usage.ts';
+import { cpuSeconds, listProcessTree, residentBytes } from './process-usage.ts';
 import { INSPECT_FLAG, Profiler } from './profiler.ts';
 import { ROOT_KEY } from './systems/cluster-id.ts';
 import { holdfastHttp } from './systems/holdfast-http.ts';
@@ -56,6 +56,8 @@ export interface HoldfastStore extends Measurable {
   readonly root: string;
   /** Of its servers. */
   readonly pids: readonly number[];
+  /** The memory of the largest data node now, without mapped files, in bytes. */
+  readNodeBytes(): number;
   /** Opens another client, which the caller closes. @param gateway its number; the first one is 0 and the default */
   readonly connect: (token: string, gateway?: number) => Promise<Client>;
   /** Only this build has one, and only with `--profile`. */
@@ -122,6 +124,10 @@ async function startHoldfast(
     url,
     root,
     pids: children.map(({ pid }) => pid),
+    readNodeBytes() {
+      const nodes = children.filter((child) => child.name.startsWith('node'));
+      return Math.max(...nodes.map(({ pid }) => residentBytes(pid)).map(({ total, files }) => total - files));
+    },
     connect: (token, gateway = 0) => client.connect(urls[gateway], { token }),
     db: stack.use(await client.connect(url, { token: ROOT_KEY })),
     profiler: profiles === undefined ? undefined : new Profiler(directory, servers, profiles),

@@ -89,6 +89,7 @@ async function anything(range: AppliedRange, random: Prng): Promise<void> {
       { a: randomInteger(random, 0, 5) },
       { a: [1, 2, randomInteger(random, 0, 5)], b: 'x' },
       { b: null },
+      { a: randomInteger(random, 0, 5), b: 'x'.repeat(2000) },
       'text',
     ]);
   const write = (command: CommandBuilder): void => {
@@ -104,7 +105,7 @@ async function anything(range: AppliedRange, random: Prng): Promise<void> {
         command.put(KEYSPACE, utf8(key()), utf8('text/plain'), utf8('{"a":1}'), 0);
         break;
       default:
-        put(command, key(), document(), randomPick(random, [0, 2 ** 50]));
+        put(command, key(), document(), randomPick(random, [0, 1, 2 ** 50]));
     }
   };
   switch (randomInteger(random, 0, 7)) {
@@ -123,7 +124,20 @@ async function anything(range: AppliedRange, random: Prng): Promise<void> {
         command.delete(KEYSPACE, utf8(key()));
       });
       break;
-    case 2: {
+    case 2:
+      // Each transaction reads what the others have left, which can have expired.
+      await range.apply((command) => {
+        const same = key();
+        for (let count = randomInteger(random, 1, 3); count > 0; count--) {
+          command.transaction(1, 1, 1);
+          command.check(KEYSPACE, utf8(same), ConditionKind.absent, 0, EMPTY_BYTES);
+          put(command, same, document(), randomPick(random, [0, 1]));
+          if (randomInteger(random, 0, 1) === 0) command.delete(KEYSPACE, utf8(same));
+          else put(command, same, document(), randomPick(random, [0, 1]));
+        }
+      });
+      break;
+    case 3: {
       const found = [];
       for await (const row of range.tree.scan(keyspaceRowBounds(range.descriptor, KEYSPACE))) {
         const dueMs = readExpiry(row.value);

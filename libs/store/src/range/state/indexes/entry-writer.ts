@@ -8,6 +8,7 @@ import type { Origin } from '../descriptor.ts';
 import type { LocalKeyCopier } from '../split/local-key-copier.ts';
 import { ReleasedValues } from '../unique/released-values.ts';
 import type { UniqueRows } from '../unique/unique-rows.ts';
+import { type LiveVersion, UNUSED } from '../writes/command-overlay.ts';
 import { EntryBatch } from './entry-batch.ts';
 import { awaited, finish, rowSteps, type Work } from './paced-work.ts';
 import { isMaintained, type RangeIndex } from './range-index.ts';
@@ -18,8 +19,8 @@ interface RowChange {
   /** Undefined: deleted. */
   readonly value: Uint8Array | undefined;
   readonly revision: number;
-  /** It replaces no value, so the tree is not read. A restored row can be there already. */
-  readonly isNew: boolean;
+  /** The version before it. Undefined: it has to be read. */
+  readonly replaced: LiveVersion | undefined;
 }
 
 interface KeyspaceIndexes {
@@ -82,10 +83,10 @@ export class EntryWriter {
   }
 
   /** A key of the tree gets a new version. The bytes stay as they are until {@link settle}. */
-  changed(key: Uint8Array, value: Uint8Array | undefined, revision: number, isNew = false): void {
+  changed(key: Uint8Array, value: Uint8Array | undefined, revision: number, replaced?: LiveVersion): void {
     if (this.#maintained.size === 0 || !isDataKey(key) || !this.#maintained.has(decodeKeyspaceId(key)))
       return;
-    this.#changes.push({ key, value, revision, isNew });
+    this.#changes.push({ key, value, revision, replaced });
   }
 
   /**
@@ -102,10 +103,10 @@ export class EntryWriter {
 
   /**
    * As {@link changed}, for a row that has no other version. A restore can write it twice. Ranges are not split meanwhile, and
-   * earlier revisions are not readable afterwards.
+   * earlier revisions are not readable afterwards. The tree is not read, because it may have this version already.
    */
   restored(key: Uint8Array, value: Uint8Array, revision: number): void {
-    this.#changes.push({ key: key.slice(), value: value.slice(), revision, isNew: true });
+    this.#changes.push({ key: key.slice(), value: value.slice(), revision, replaced: UNUSED });
   }
 
   /** The command is not applied to its end. */
@@ -116,18 +117,17 @@ export class EntryWriter {
 
   *#write(batch: WriteBatch, changes: readonly RowChange[]): Work {
     /** Of keys that changed, what they hold by now. Only where one may change twice. */
-    const written =
-      changes.length > 1 && changes.some(({ isNew }) => !isNew) ? new BytesMap<RowChange>() : undefined;
+    const written = changes.length > 1 && changes.some(needsRead) ? new BytesMap<RowChange>() : undefined;
     for (let first = 0; first < changes.length; first += READ_ROWS_MAX) {
       const some = changes.slice(first, first + READ_ROWS_MAX);
       // These are copies, which stay valid over a pause.
-      const found = some.every(({ isNew }) => isNew)
-        ? []
-        : yield* awaited(this.#tree.multiGet(some.map(({ key }) => key)));
+      const found = some.some(needsRead)
+        ? yield* awaited(this.#tree.multiGet(some.map(({ key }) => key)))
+        : [];
       for (let i = 0; i < some.length; i++) {
         const change = some[i];
         const { key, value, revision } = change;
-        const old = (written?.get(key) ?? found.at(i))?.value;
+        const old = (change.replaced ?? written?.get(key) ?? found.at(i))?.value;
         written?.set(key, change);
         if (this.unique !== undefined && old !== undefined)
           this.releasedValues.add(batch, (yield* this.unique.changes(key, old, value)).left, revision);
@@ -205,4 +205,8 @@ function openShared(
   stored: Uint8Array | undefined,
 ): IndexedDocument | undefined {
   return stored === undefined || indexes.length === 1 ? undefined : openStored(paths, stored);
+}
+
+function needsRead({ replaced }: RowChange): boolean {
+  return replaced === undefined;
 }

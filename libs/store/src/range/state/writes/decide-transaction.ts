@@ -1,4 +1,4 @@
-import { BytesMap, EMPTY_BYTES, encodeInt64, equalBytes } from '@holdfast/io';
+import { BytesMap, copyBriefly, EMPTY_BYTES, encodeInt64, equalBytes } from '@holdfast/io';
 import { createDocumentBudget, type WorkBudget } from '@holdfast/expression';
 import {
   encodeTransactionAnswer,
@@ -33,6 +33,8 @@ import { findResult, type Step, type AtomicMutation } from './atomic-mutation.ts
 const AHEAD_MAX = 8;
 /** A large transaction pauses after this many checks or steps. They are not charged, because charges are part of the format. */
 const TURN_STEPS = 2000;
+/** A larger value is read again when it is needed again. Bytes. */
+const KEPT_BYTES_MAX = 1024;
 
 /** The result of a statement without a document. Its one byte tells it from that of a put, also in the record of an idempotency key. */
 const NOT_RETURNED = { value: Uint8Array.of(0), contentType: EMPTY_BYTES, expiresAtMs: 0 };
@@ -45,17 +47,17 @@ interface KeyState {
   isWritten: boolean;
   /** Of the last write. Earlier ones never become visible, so watches and indexes must not see them. */
   value: Uint8Array | undefined;
-  /** See {@link PlannedWrite.isNew}. */
-  isNew: boolean;
+  /** See {@link PlannedWrite.replaced}. */
+  replaced: LiveVersion | undefined;
   /** A step deletes the key. Every replica must then know whether it had a value, because only then is that a write. */
   isDeleted: boolean;
   hadValue: boolean | undefined;
 }
 
 /**
- * The evaluation of a transaction. It reads one version at a time and keeps only what the response needs. The size of
+ * The evaluation of a transaction. It reads one version at a time, and keeps only small ones and what the response needs. The size of
  * the response is known before it is built, because a small request can name a large value many times. At most
- * TRANSACTION_BYTES_MAX and one value are copied; replicas without a waiting client copy nothing.
+ * TRANSACTION_BYTES_MAX and one value are copied for it; replicas without a waiting client copy nothing for it.
  */
 export class TransactionEvaluator {
   readonly #unit: AtomicMutation;
@@ -88,7 +90,7 @@ export class TransactionEvaluator {
   decide(): Decision | Promise<Decision> {
     const { votes } = this.#unit;
     if (votes?.readAt !== undefined) return { outcome: outcomeOfRead(votes, votes.readAt), writes: [] };
-    const failed = this.#walk(this.#unit.checks, (check, live, state) => this.#check(check, live, state));
+    const failed = this.#walk(this.#unit.checks, (check, live) => this.#check(check, live));
     return failed instanceof Promise ? failed.then((late) => this.#perform(late)) : this.#perform(failed);
   }
 
@@ -96,10 +98,8 @@ export class TransactionEvaluator {
     return this.#answerBytes > this.#answerBytesMax;
   }
 
-  #check(check: Step, live: LiveVersion, state: KeyState): boolean | Promise<boolean> {
+  #check(check: Step, live: LiveVersion): boolean | Promise<boolean> {
     const { revision } = live;
-    // The key is usually written next, as by an import. A value would have to be copied.
-    if (revision === 0) state.known = live;
     const isOfAnswer = check.condition === ConditionKind.sameAnswer;
     if (!isOfAnswer && check.condition !== ConditionKind.matches)
       return this.#concludeCheck(check, revision, holds(check, live));
@@ -204,13 +204,19 @@ export class TransactionEvaluator {
     return this.#keys.getOrInsertComputed(key, createState);
   }
 
-  #live({ key, kind }: Step, { known, isDeleted }: KeyState): LiveVersion | Promise<LiveVersion> {
+  #live({ key, kind }: Step, state: KeyState): LiveVersion | Promise<LiveVersion> {
+    const { known, isDeleted } = state;
     if (kind === MutationKind.result) return ABSENT;
     if (known !== undefined) return known;
     const isBlind = kind === MutationKind.put || kind === MutationKind.putAtRevision;
     if (isBlind && !this.#isAnswered && !isDeleted) return ABSENT;
     if (kind === MutationKind.get && this.#isTooLarge) return ABSENT;
-    return this.#readLive(key);
+    const live = this.#readLive(key);
+    // A key is usually checked, written, and then needed for its index entries.
+    if (live === UNUSED) state.known = state.replaced = live;
+    else if (!(live instanceof Promise) && live.value !== undefined && live.value.length <= KEPT_BYTES_MAX)
+      state.known = state.replaced = { revision: live.revision, value: copyBriefly(live.value) };
+    return live;
   }
 
   /** Reads the blocks of the following steps in parallel. */
@@ -340,7 +346,6 @@ export class TransactionEvaluator {
     const { revision } = this.#unit;
     this.#plan(state, value);
     const found = before.revision !== 0;
-    state.isNew ||= before === UNUSED;
     if (state.isDeleted) state.hadValue ??= found;
     const storedBytes = patch && value?.length;
     if (patch?.returned !== undefined)
@@ -370,7 +375,7 @@ function createState(key: Uint8Array): KeyState {
     known: undefined,
     isWritten: false,
     value: undefined,
-    isNew: false,
+    replaced: undefined,
     isDeleted: false,
     hadValue: undefined,
   };

@@ -193,8 +193,8 @@ export class MutationApplier {
   ): void {
     const { outcome, writes } = decision;
     for (const write of writes) {
-      const { key, value, isNew } = atRevision(write, unit.revision);
-      this.#state.rows.write(key, value, unit.revision, overlay, undefined, isNew);
+      const { key, value, replaced } = atRevision(write, unit.revision);
+      this.#state.rows.write(key, value, unit.revision, overlay, undefined, replaced);
       if (unit.votes?.isLast === false) this.#group?.earlier.add({ key, value });
     }
     if (unit.votes !== undefined && outcome.verdict === 'applied') writeClaims(this.#state, unit, overlay);

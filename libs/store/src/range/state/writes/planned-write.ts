@@ -1,6 +1,7 @@
 import { copyBytes } from '@holdfast/io';
 import { keyWithRevision, REVISION_SUFFIX_BYTES } from '@holdfast/wire';
 import { FLAG_KEY_AWAITS_REVISION } from '../../../base/stored-value.ts';
+import type { LiveVersion } from './command-overlay.ts';
 
 /** A decided write. The revision of its transaction may not be known yet. */
 export interface PlannedWrite {
@@ -8,8 +9,8 @@ export interface PlannedWrite {
   readonly key: Uint8Array;
   /** Stored value; undefined: deletes. */
   readonly value: Uint8Array | undefined;
-  /** The decision has found the key `UNUSED`. That holds only until the next write of its command. */
-  readonly isNew?: boolean;
+  /** What the key has until then, if the decision has kept that. It holds only until the next write of its command. */
+  readonly replaced?: LiveVersion | undefined;
 }
 
 /** A put whose key ends in the revision of its transaction. @param key ends in `keyOfNextRevision` */

@@ -2,7 +2,7 @@ import { EMPTY_BYTES, type RangeId, Slab } from '@holdfast/io';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/expression';
 import { ChangeKind } from '@holdfast/wire';
-import type { CommandOverlay } from './command-overlay.ts';
+import type { CommandOverlay, LiveVersion } from './command-overlay.ts';
 import { encodeIdempotencyRecord, writtenKeysIn } from './idempotency-record.ts';
 import type { MutationOutcome } from './outcome.ts';
 import { readExpiry } from '../../../base/stored-value.ts';
@@ -67,7 +67,7 @@ export class RowWriter {
    * The only place that writes a version of a key.
    *
    * @param value undefined: deletes
-   * @param isNew neither the tree nor the command has a value of the key, not even an expired one
+   * @param replaced what the key has until now, even if that has expired; undefined: not known
    */
   write(
     key: Uint8Array,
@@ -75,10 +75,10 @@ export class RowWriter {
     revision: number,
     overlay: CommandOverlay | undefined,
     kind: ChangeKind = value === undefined ? ChangeKind.delete : ChangeKind.put,
-    isNew = false,
+    replaced?: LiveVersion,
   ): void {
     overlay?.write(key, revision, value);
-    this.entries.changed(key, value, revision, isNew);
+    this.entries.changed(key, value, revision, replaced);
     if (this.listener !== undefined && isDataKey(key)) this.listener.changed(kind, key, revision, value);
     if (value === undefined) {
       this.batch.delete(key, revision);

@@ -334,6 +334,22 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await health.waitFor();
     });
 
+    it('replaces a list by an error when its reading hangs', async () => {
+      await tab.page.clock.install();
+      await tab.open('?view=locks&prefix=none');
+      await tab.seen('No matching');
+      cluster.signal('admin', 'SIGSTOP');
+      try {
+        await eventually(async () => {
+          await tab.page.clock.fastForward(30_000);
+          return alert('has not responded yet').count();
+        }).toBe(1);
+      } finally {
+        cluster.signal('admin', 'SIGCONT');
+      }
+      await tab.seen('No matching');
+    });
+
     it('shows no tick after the backups have gone, or after a drill has failed', async () => {
       await runJob('backup');
       await runJob('backup-drill');

@@ -93,8 +93,8 @@ function KeyTable({ keys }: { readonly keys: readonly ApiKey[] }) {
                 {grant.ended === true ? (
                   <>
                     <s>{formatGrant(grant)}</s>
-<br />
-ended with its keyspace
+                    <br />
+                    ended with its keyspace
                   </>
                 ) : (
                   <code>{formatGrant(grant)}</code>

@@ -45,7 +45,8 @@ const COLUMNS: readonly Column<Feed>[] = [
     kind: 'wrap',
     cell: ({ prefix, where }) => (
       <span>
-        {prefix === '' ? 'all keys' : <code>{prefix}</code>} {where !== undefined && <code>where {where}</code>}
+        {prefix === '' ? 'all keys' : <code>{prefix}</code>}{' '}
+        {where !== undefined && <code>where {where}</code>}
       </span>
     ),
   },

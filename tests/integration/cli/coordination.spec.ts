@@ -104,6 +104,9 @@ it('holders names who holds a lock and who waits for it, by default with host an
     ['holds', 'nightly', 'root', ...rest],
     ['waits', `${hostname()}:${process.pid}`, '-', ...rest],
   ]);
+  expect(JSON.parse((await command(['holders', 'cli/named', '--json'], overHttp())).out)).toMatchObject({
+    holders: [{ holder: 'nightly', requested_at_ms: expect.any(Number) }],
+  });
   holding.process.kill();
   await (await waiting).release();
   expect((await command(['holders', 'cli/named', '--json'], overTcp())).out).toBe(

@@ -1,6 +1,5 @@
 import { once } from 'node:events';
-import type { Election, HoldOptions, Lock } from '@holdfast/client';
-import { type LockState, toJsonForm } from '@holdfast/coordination';
+import type { Election, HoldOptions, Lock, LockState } from '@holdfast/client';
 import { formatField } from '@holdfast/io';
 import { type Command, Option } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
@@ -60,7 +59,7 @@ export function addLockCommands(program: Command, output: Output): void {
       const { keyspace, election: isElection } = options;
       await using client = await openClient(options);
       const state = await client.coordination.inspectLock({ keyspace, name, isElection });
-      if (options.json === true) output.line(toJsonForm(state).replaceAll(/[\r\n]/g, ' '));
+      if (options.json === true) output.json(toJson(state));
       else printHolders(state, output);
     });
 
@@ -126,6 +125,16 @@ async function hold(
     if (!ended.aborted) await once(ended, 'abort');
     if (lock.signal.aborted) throw lockLost('while this candidate was the leader');
   }
+}
+
+/** As the HTTP API has it. */
+function toJson({ holders, waiting, waiters }: LockState): object {
+  const convert = ({ requestedAtMs, value, ...rest }: LockState['holders'][number]): object => ({
+    ...rest,
+    requested_at_ms: requestedAtMs,
+    value: value === undefined ? undefined : (JSON.parse(value) as unknown),
+  });
+  return { holders: holders.map(convert), waiting, waiters: waiters?.map(convert) };
 }
 
 function printHolders({ holders, waiters = [], waiting }: LockState, output: Output): void {

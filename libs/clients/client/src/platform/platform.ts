@@ -1,6 +1,6 @@
 import { hostname } from 'node:os';
 import { extname } from 'node:path';
-import { execArgv } from 'node:process';
+import { execArgv, pid } from 'node:process';
 import { Worker } from 'node:worker_threads';
 import { type Clock, type Crossing, type Kernels, type Network, Prng, type Random } from '@holdfast/io';
 import { nodeKernels, SystemClock, systemRandomSeed, TcpNetwork, type TlsIdentity } from '@holdfast/io-node';
@@ -21,7 +21,7 @@ export function createClock(): Clock {
 
 /** `host:pid`. Undefined in Deno, which would ask for a permission to read the name of the host. */
 export function nameProcess(): string | undefined {
-  return 'Deno' in globalThis ? undefined : `${hostname()}:${process.pid}`;
+  return 'Deno' in globalThis ? undefined : `${hostname()}:${pid}`;
 }
 
 export function createRandom(): Random {

@@ -6,24 +6,35 @@ import {
   type Expression,
   findCollation,
   findElementCollation,
+  isUnchecked,
   withoutTimeCast,
 } from '../program/expression.ts';
 import { findPrecision, TYPED_VERSION } from '../program/meaning.ts';
 import { type Literal, literalType } from '../program/placeholder.ts';
 import { createCalculator, opposite } from '../value/arithmetic.ts';
+import { toInstant } from '../value/time-functions.ts';
 import { decodeValue, isArray, visitElements } from '../value/elements.ts';
 import { FUNCTIONS } from '../value/functions.ts';
 import { DigitsError } from '../value/precision.ts';
 import { LikePattern, PATTERN_CHAR_STEPS } from '../value/like.ts';
 import { callFunction } from '../value/scalar-function.ts';
 import { collationSteps, stepsOfJson, stepsOfScan, TIME_STEPS, valueSteps } from '../value/steps.ts';
-import { isNull, isSummable, toJsonText, toOrderedBytes, type Value, writeOrdered } from '../value/value.ts';
+import {
+  isNumeric,
+  isNull,
+  isSummable,
+  toJsonText,
+  toOrderedBytes,
+  type Value,
+  writeOrdered,
+} from '../value/value.ts';
 import { isOverlap, type Test, withChecks, type WrapPredicate } from './checked-condition.ts';
 import { compareOrdered, compareValues, MIRRORED, not, type Truth } from './compare.ts';
 import { fieldAgainstConstant, fieldIsNull } from './field-comparison.ts';
 import { collectElements, hasElement } from './has-element.ts';
 import { compileMember } from './member.ts';
 import {
+  notTimeError,
   digitsError,
   CALL_MISMATCHES,
   describeType,
@@ -58,6 +69,8 @@ const OF_NUMBERS: ReadonlySet<string> = new Set(['ABS', 'CEIL', 'FLOOR', 'ROUND'
 const COPIES: ReadonlySet<Expression['kind']> = new Set(['literal', 'path', 'member', 'variable']);
 /** In the collation `time`, the tag of a value that is neither a time nor null. */
 const NOT_A_TIME = Tag.null;
+/** These read an undeclared number as milliseconds since 1970. In a field that is declared as a time, a number is no time. */
+const TAKE_MILLISECONDS: ReadonlySet<string> = new Set(['DATE', 'DATE_PART', 'DATE_TRUNC', 'LOCAL_TIME']);
 /** Steps to evaluate an operator or an operand for one element. Unlike for a row, nothing else hides their constant cost. */
 const REPEATED_EXPRESSION_STEPS = 15;
 
@@ -160,9 +173,12 @@ export class Compiler {
     if (name === 'COALESCE') return firstValue(operands, null);
     const precision = findPrecision(expression.operands, this.#fields.version);
     const check = this.#checkOperands(name, expression.operands);
+    const takesMs = TAKE_MILLISECONDS.has(name) && this.#fields.version >= TYPED_VERSION;
+    const timeAt = takesMs ? expression.operands.findIndex(({ type }) => type === 'time') : -1;
     return (view) => {
       const values = operands.map((operand) => operand(view));
-      const result = callFunction(called, values, view.budget, precision);
+      const isNumber = timeAt >= 0 && isNumeric(values[timeAt]);
+      const result = isNumber ? null : callFunction(called, values, view.budget, precision);
       if (result === null) check(view, values);
       // The second operand of CAST is the name of the type.
       if (name === 'CAST') return result ?? this.#noResult(`CAST to ${values[1] as string}`, [values[0]]);
@@ -223,6 +239,33 @@ export class Compiler {
       view.budget.charge(valueSteps(value));
       return checkNumber(view, expression, value);
     };
+  }
+
+  /** As {@link operand}, for that of MIN or MAX. A value that is no time must not be ranked among times. */
+  ranked(expression: Expression): Evaluate {
+    const evaluate = this.operand(expression);
+    if (!this.#checksTime(expression)) return evaluate;
+    return (view) => {
+      const value = evaluate(view);
+      if (isNull(value) || toInstant(value) !== undefined) return value;
+      throw notTimeError({ key: view.row.key, operand: expression, value }, 'is sorted as a time');
+    };
+  }
+
+  /** As {@link ordered}, for an item of ORDER BY, with the check of {@link ranked}. */
+  sorted(expression: Expression): Order {
+    const write = this.ordered(expression);
+    if (!this.#checksTime(expression)) return write;
+    const check = this.ranked(expression);
+    return (view, writer) => {
+      const at = writer.length;
+      write(view, writer);
+      if (writer.view()[at] === NOT_A_TIME) check(view);
+    };
+  }
+
+  #checksTime(expression: Expression): boolean {
+    return this.#checks !== 'none' && expression.type === 'time' && isUnchecked(expression);
   }
 
   /** The operand of an operation on numbers. */

@@ -57,7 +57,7 @@ export class RowOrder {
     );
     const values = keyAt === -1 ? orderBy : orderBy.slice(0, keyAt);
     this.parts = values.map(({ expression, descending, nullsFirst }) => ({
-      write: compiler.ordered(expression),
+      write: compiler.sorted(expression),
       descending,
       nullsAside: nullsFirst === descending,
     }));

@@ -293,8 +293,8 @@ export class ExpressionBuilder {
         ? this.types.embed(written)
         : this.types.expect(written, from, `a cast to ${target} takes`);
     if (target === 'INTERVAL') return this.types.toInterval(operand, true);
-    if (target === 'TIMESTAMPTZ' || target === 'DATE')
-      return this.call(target, at, [withoutTimeCast(operand)]);
+    if (target === 'TIMESTAMPTZ') return this.call(target, at, [withoutTimeCast(operand)]);
+    if (target === 'DATE') return this.call(target, at, [operand]);
     const cast = this.#fold(
       'CAST',
       at,

@@ -5,7 +5,7 @@ import type { CallOptions } from '@holdfast/transport';
 import type { UniqueTarget } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
 import { deriveConstraints, implies } from '../plan/constraints.ts';
-import { withDeclaredTimes } from '../plan/index-condition.ts';
+import { withTimeCasts } from '../plan/index-condition.ts';
 import { toIndexField } from '../plan/indexed-expression.ts';
 
 /** A unique index that refuses duplicates. */
@@ -64,7 +64,7 @@ export function chooseArbiters(
   const exact = findEqual(formatIndexField);
   // An index keeps the types that its fields had when it was created.
   const named = exact.length > 0 ? exact : findEqual(formatIndexExpression);
-  const constraints = deriveConstraints(target.where && withDeclaredTimes(target.where));
+  const constraints = deriveConstraints(target.where && withTimeCasts(target.where));
   const implied = named.filter(({ where }) => implies(constraints, where));
   const complete = implied.filter(({ isComplete }) => isComplete);
   if (complete.length > 0) return complete;

@@ -16,7 +16,7 @@ import type { FieldTypes } from '../bind/bindings.ts';
 import { bindCondition } from '../bind/field-condition.ts';
 import { QueryError } from '../language/query-error.ts';
 import { deriveConstraints, implies } from '../plan/constraints.ts';
-import { withDeclaredTimes } from '../plan/index-condition.ts';
+import { withTimeCasts } from '../plan/index-condition.ts';
 import type { UniqueIndex } from './conflict-target.ts';
 
 /** Limits of one condition, within those of the planner for intervals and for the branches of a union. One row can have more characters. */
@@ -169,9 +169,7 @@ function bindPartialCondition({ where = [], whereText }: UniqueIndex): readonly 
     findKey: () => undefined,
   };
   try {
-    const condition = withDeclaredTimes(
-      bindCondition({ text: whereText, parameters: [] }, '', types).expression,
-    );
+    const condition = withTimeCasts(bindCondition({ text: whereText, parameters: [] }, '', types).expression);
     return implies(deriveConstraints(condition), where) ? [condition] : [];
   } catch (error) {
     if (error instanceof QueryError) return [];

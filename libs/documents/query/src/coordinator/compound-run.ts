@@ -1,4 +1,4 @@
-import { CostError, JsonText } from '@holdfast/expression';
+import { toInstant, CostError, JsonText } from '@holdfast/expression';
 import { assert, type Revision } from '@holdfast/io';
 import { revisionRefusal } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
@@ -9,6 +9,7 @@ import type { PlanStep } from '../plan/explain.ts';
 import { planJoin } from '../plan/join-plan.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
 import type { Pause } from './group-checkpoint.ts';
+import { nameKeyspaceOfRow } from './keyspace-errors.ts';
 import { JoinRun } from './join-run.ts';
 import {
   createPause,
@@ -162,7 +163,12 @@ export class CompoundRun {
       plan,
       subqueries,
       page: (cursor, rowsMax, pause, ahead) =>
-        reader.select(statement, { isAnalyzed, pause, ahead }).page(cursor, rowsMax, revision),
+        reader
+          .select(statement, { isAnalyzed, pause, ahead })
+          .page(cursor, rowsMax, revision)
+          .catch((error: unknown) => {
+            throw nameKeyspaceOfRow(error, plan.keyspace);
+          }),
       explain: async () => (await reader.explain(statement, revision)).plan,
     };
   }
@@ -174,7 +180,8 @@ export class CompoundRun {
   ): Promise<{ readonly values: string; readonly plan: PlanStep | undefined }> {
     const { use, at } = subquery;
     const select = await this.#prepare(subquery);
-    const prefix = `{${JSON.stringify(select.plan.items[0].name)}:`;
+    const [{ name, expression }] = select.plan.items;
+    const prefix = `{${JSON.stringify(name)}:`;
     const rowsEnough = { exists: 1, value: 2, values: Number.POSITIVE_INFINITY }[use];
     const values = new Set<string>();
     let measured: PlanStep | undefined;
@@ -196,6 +203,14 @@ export class CompoundRun {
         // A missing value is omitted from its row.
         const value = row.slice(prefix.length, -1) || 'null';
         this.#scope.pacing.charge(VALUE_STEPS + value.length);
+        if (
+          expression.type === 'time' &&
+          value !== 'null' &&
+          toInstant(value.startsWith('"') ? (JSON.parse(value) as string) : null) === undefined
+        ) {
+          const reason = `this subquery has a value that is no time: select it with ::timestamptz to skip those`;
+          throw new QueryError(this.#statement.parsed.text, at, reason);
+        }
         if (!values.has(value)) chars += value.length;
         checkSize(values.add(value).size, chars > charsMax);
       }

@@ -1,11 +1,6 @@
 /** Makes the errors of a statement name its keyspace. The nodes know only its id. */
-import {
-  describeMissingKeyspace,
-  hasCode,
-  type HoldfastError,
-  userKeyspace,
-  withDetail,
-} from '@holdfast/wire';
+import { MismatchError } from '@holdfast/expression';
+import { describeMissingKeyspace, hasCode, HoldfastError, userKeyspace, withDetail } from '@holdfast/wire';
 import { locateKeyspace } from '../language/keyspace-names.ts';
 import { parseQuery } from '../language/parse-query.ts';
 import { QueryError } from '../language/query-error.ts';
@@ -29,7 +24,7 @@ export function permitRows(
 /** @param request with valid syntax @returns the error itself if it is not about a keyspace */
 export function nameKeyspace(error: HoldfastError, { text, cursor }: StatementRequest): HoldfastError {
   const { code, detail = error.info.title } = error;
-  if (code === 'HF_QUERY_INVALID' && detail.startsWith('in the row ')) return nameSource(error, text, detail);
+  if (isOfRow(error)) return nameSource(error, text);
   if (code !== 'HF_KEYSPACE_NOT_FOUND' && code !== 'HF_UNSUPPORTED') return error;
   const { keyspaces } = parseQuery(text);
   const known = keyspaces.find((name) => detail === describeMissingKeyspace(name));
@@ -44,11 +39,26 @@ export function nameKeyspace(error: HoldfastError, { text, cursor }: StatementRe
   return names.length === 0 ? error : locate(error, text, names, reason);
 }
 
-/** Adds the keyspace to the message of a `MismatchError`. A join does that itself. */
-function nameSource(error: HoldfastError, text: string, detail: string): HoldfastError {
+function isOfRow({ code, detail = '' }: HoldfastError): boolean {
+  return code === 'HF_QUERY_INVALID' && detail.startsWith('in the row ');
+}
+
+/** Adds the keyspace to the message of a `MismatchError`, and returns any other error as it is. */
+export function nameKeyspaceOfRow<E>(thrown: E, keyspace: string): E | HoldfastError {
+  const error =
+    thrown instanceof MismatchError
+      ? new HoldfastError('HF_QUERY_INVALID', { detail: thrown.message })
+      : thrown;
+  return error instanceof HoldfastError && isOfRow(error)
+    ? withDetail(error, `the keyspace ${JSON.stringify(keyspace)}: ${error.detail}`)
+    : thrown;
+}
+
+/** Joins and subqueries name their keyspaces themselves. */
+function nameSource(error: HoldfastError, text: string): HoldfastError {
   const { keyspaces, statement } = parseQuery(text);
   const read = (statement.kind === 'insert' ? statement.source?.query.keyspaces : undefined) ?? keyspaces;
-  return read.length === 1 ? withDetail(error, `the keyspace ${JSON.stringify(read[0])}: ${detail}`) : error;
+  return read.length === 1 ? nameKeyspaceOfRow(error, read[0]) : error;
 }
 
 /** @param names the keyspaces that can have caused the error */

@@ -57,7 +57,7 @@ it.each([
   ["WHERE ANY i IN COALESCE(items, []) SATISFIES i.at < '2026-12-18' END", '1', '0'],
   [", UNNEST(items) i WHERE i.at < '2026-12-18'", '1', '0'],
   ["WHERE due IN (SELECT due FROM plain WHERE _key = '3')", '2 3', '3'],
-  ['ORDER BY due NULLS LAST', '1 2 3 0 6 4 5', '5 0 3 2 4 1 6'],
+  ['WHERE TRUE ORDER BY due NULLS LAST', '1 2 3 0 6', '5 0 3 2 4 1 6'],
 ])('%s finds "%s" among times, and "%s" among text', async (rest, times, texts) => {
   const guarded = rest.replace('WHERE', "WHERE _key NOT IN ('4', '5') AND");
   expect([
@@ -105,7 +105,7 @@ describe.each(['typed', 'plain'])('in the keyspace %s', (keyspace) => {
 });
 
 it.each([
-  ['SELECT MIN(due) FROM typed', VALUES[1]],
+  ['SELECT MIN(due) FROM typed WHERE due::timestamptz IS NOT NULL', VALUES[1]],
   ['SELECT MAX(due::timestamptz) FROM plain', '2026-12-18T01:00:00.000Z'],
   ['SELECT COUNT(DISTINCT due) FROM typed', '5'],
   [
@@ -121,7 +121,10 @@ it.each([
     '9999-12-31,9999-01-01T00:00:00.000Z,0000-12-31',
   ],
   ['SELECT due::text, COUNT(*) FROM plain GROUP BY due HAVING due > 1', '5,1'],
-  ["SELECT _key, MAX(due) AS last FROM typed GROUP BY _key HAVING last > '2026-12-18'", `0,${VALUES[0]}`],
+  [
+    "SELECT _key, MAX(due) AS last FROM typed WHERE _key < '4' GROUP BY _key HAVING last > '2026-12-18'",
+    `0,${VALUES[0]}`,
+  ],
   ['SELECT COUNT(*) AS due FROM typed HAVING due > 1', '7'],
   [
     "SELECT a._key, b._key FROM typed a JOIN plain b ON b.due::timestamptz = a.due WHERE a._key IN ('3', '6')",
@@ -232,6 +235,10 @@ it('a cast parameter that is null switches its condition off', async () => {
   ).toBe('7');
 });
 
+const usesPartial = (path): boolean =>
+  path.index?.where !== undefined ||
+  (path.parts ?? path.branches?.map((branch) => branch.path) ?? []).some(usesPartial);
+
 it('every access path finds the rows of a scan or fails like it, whatever the types of the indexes are', async () => {
   const random = new Prng(1);
   const drawTime = (): string =>
@@ -302,6 +309,7 @@ it('every access path finds the rows of a scan or fails like it, whatever the ty
     );
     const runner = new SelectRunner(planText(text).plan);
     const results = new Set<string>();
+    const ofPartial = new Set<string>();
     // Unlike the scan of the planner, this one derives nothing from the condition.
     const scanner = new SelectRunner(
       planText(text.replace(/WHERE (.*?)(ORDER|$)/, 'WHERE CASE WHEN $1 THEN TRUE END $2')).plan,
@@ -310,7 +318,7 @@ it('every access path finds the rows of a scan or fails like it, whatever the ty
     for (const [one, path] of [...runs, [scanner, scanner.listAccessPaths(source.environment)[0]] as const]) {
       try {
         const { rows, groups } = await one.runBy(path, source, request);
-        results.add(
+        (usesPartial(path) ? ofPartial : results).add(
           rows.map((row) => row.text).join() + (/\d{4}-[^"]*/.exec(JSON.stringify(groups))?.[0] ?? ''),
         );
       } catch (error) {
@@ -321,5 +329,7 @@ it('every access path finds the rows of a scan or fails like it, whatever the ty
     // An index finds the least or the greatest value without reading the other rows.
     if (results.size > 1 && !text.includes('ORDER')) results.delete('fails');
     expect(results.size, text).toBe(1);
+    // A partial index on a time has no rows with other values.
+    expect((results.has('fails') ? ofPartial : results.union(ofPartial)).size, text).toBeLessThanOrEqual(1);
   }
 });

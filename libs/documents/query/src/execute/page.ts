@@ -11,7 +11,6 @@ import {
 } from '@holdfast/expression';
 import { ORDERED_BYTES_MAX } from '@holdfast/index';
 import { compareBytes, type Kernels, type KeyInterval, keyText, pureKernels } from '@holdfast/io';
-import { castToTime } from '../bind/types.ts';
 import {
   chooseAccess,
   formatAccessName,
@@ -350,7 +349,7 @@ function toWanted(
         fields,
         keys,
       };
-    const operand = extreme.expression.type === 'time' ? castToTime(extreme.expression) : extreme.expression;
+    const operand = extreme.expression;
     const hasValue: Expression = {
       kind: 'not',
       at: 0,

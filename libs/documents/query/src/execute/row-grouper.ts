@@ -57,6 +57,7 @@ export class RowGrouper {
     const collations = groupBy.map((expression) => findCollation(expression));
     const operands = aggregates.map(({ name, operand }) => {
       if (operand === undefined) return () => true;
+      if (name === 'MIN' || name === 'MAX') return compiler.ranked(operand);
       return name === 'SUM' || name === 'AVG' ? compiler.summed(operand) : compiler.operand(operand);
     });
     this.#operands = operands;

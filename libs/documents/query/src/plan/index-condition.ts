@@ -23,6 +23,7 @@ import {
 import type { FieldTypes, NamedField } from '../bind/bindings.ts';
 import { bindCondition, type BoundCondition, refuseQualifier } from '../bind/field-condition.ts';
 import { formatExpression } from '../bind/format-expression.ts';
+import { castToTime } from '../bind/types.ts';
 import { QueryError } from '../language/query-error.ts';
 import { TokenStream } from '../language/token-stream.ts';
 import { deriveConstraints, isEmpty } from './constraints.ts';
@@ -54,7 +55,7 @@ export function compileIndexCondition(
     );
   }
   const { expression, fields } = bind(text, keyspace, types);
-  const condition = withDeclaredTimes(expression);
+  const condition = withTimeCasts(expression);
   const byName = Map.groupBy(listConjuncts(condition), findTestedField);
   if (isEmpty(deriveConstraints(condition))) throw new DefinitionError('no row can satisfy the condition');
   // The index stores its condition as intervals of values.
@@ -76,11 +77,11 @@ export function compileIndexCondition(
 }
 
 /** No row can make an index fail, so one that is compared with a time and has another value is simply left out. */
-export function withDeclaredTimes(condition: Expression): Expression {
+export function withTimeCasts(condition: Expression): Expression {
   const isCompared = condition.kind === 'comparison' || condition.kind === 'in';
   const hasTime = isCompared && listOperands(condition).some(({ type }) => type === 'time');
   return mapOperands(condition, (operand) =>
-    hasTime && operand.kind === 'path' ? { ...operand, type: 'time' } : withDeclaredTimes(operand),
+    hasTime && operand.kind === 'path' ? castToTime(operand) : withTimeCasts(operand),
   );
 }
 

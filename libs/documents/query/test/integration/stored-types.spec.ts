@@ -257,6 +257,34 @@ describe.each([undefined, 'due', 'slots'])(
         await expectInvalid(query(`SELECT y.n FROM ${t} x JOIN ${t} y ON ${on}`), '"b"');
     });
 
+    it.each([
+      'SELECT _key FROM $ WHERE due IS NOT NULL ORDER BY due',
+      'SELECT MIN(due) FROM $',
+      'DELETE FROM $ WHERE due IS NOT NULL ORDER BY due LIMIT 1',
+      "DELETE FROM $ WHERE _key IN ('a', 'b') ORDER BY due LIMIT 1",
+      'SELECT y.n FROM $ x JOIN $ y ON y._key = x._key WHERE x.due IS NOT NULL ORDER BY y.due',
+    ])('is not sorted among times: %s', (text) => expectInvalid(query(text.replaceAll('$', t)), '"b"'));
+
+    it('is sorted without a row that the condition excludes', async () => {
+      for (const where of ['due::timestamptz IS NOT NULL', 'n = 1'])
+        expect(await query(`SELECT _key FROM ${t} WHERE ${where} ORDER BY due LIMIT 5`)).toEqual([
+          { _key: 'a' },
+        ]);
+    });
+
+    it('fails as the value of a subquery, and names its keyspace beside one', async () => {
+      const select = `SELECT _key FROM ${t} WHERE`;
+      await expectInvalid(
+        query(`${select} _key = 'a' AND due < (SELECT due FROM ${t} WHERE _key = 'b')`),
+        'no time',
+      );
+      const other = await create({ a: { due: '2020-01-01' } });
+      await expectInvalid(
+        query(`${select} due IN (SELECT due FROM ${other})`),
+        `the keyspace "${t}": in the row "b"`,
+      );
+    });
+
     it('is skipped by a cast, and found by the advice of the error', async () => {
       expect(await query(`SELECT _key FROM ${t} WHERE due::timestamptz < NOW()`)).toEqual([{ _key: 'a' }]);
       const advised = `SELECT _key FROM ${t} WHERE due::timestamptz IS NULL AND due IS NOT NULL`;
@@ -264,6 +292,38 @@ describe.each([undefined, 'due', 'slots'])(
     });
   },
 );
+
+describe('a number in a field that has become a time', () => {
+  let t: string;
+  beforeAll(async () => {
+    t = await create({ a: { due: '2020-01-01T00:00:00Z' }, b: { due: 1_900_000_000, e: 'x' } });
+    const properties = { due: { type: 'string', format: 'date-time' }, e: { type: 'string' } };
+    await within(db.schemas.set(t, { type: 'object', properties }));
+  });
+
+  it.each([
+    "DATE_TRUNC('day', due) < '2021-01-01'",
+    'EXTRACT(YEAR FROM due) < 2021',
+    "due AT TIME ZONE 'UTC' < '2021-01-01'",
+  ])('is not taken for milliseconds: %s', async (where) => {
+    for (const keys of ['TRUE', "_key = 'b'"])
+      await expectInvalid(query(`DELETE FROM ${t} WHERE ${keys} AND ${where}`), '"b"');
+  });
+
+  it.each(['due::date', 'due::timestamptz::date'])('is skipped by %s', async (cast) => {
+    expect(await query(`SELECT _key FROM ${t} WHERE ${cast} < '2021-01-01'`)).toEqual([{ _key: 'a' }]);
+  });
+
+  it('is in no partial index on that field', async () => {
+    await query(`CREATE UNIQUE INDEX i ON ${t} (e) WHERE due > '2026-01-01'`);
+    const insert = (key: string) =>
+      query(
+        `INSERT INTO ${t} (_key, due, e) VALUES ($1, '2028-05-01T00:00:00Z', 'x') ON CONFLICT DO NOTHING RETURNING _key`,
+        [key],
+      );
+    expect([await insert('n'), await insert('o')]).toEqual([[{ _key: 'n' }], []]);
+  });
+});
 
 describe('a change', () => {
   const ROWS = { a: { n: 1 }, b: { n: 'secret', tags: [1], items: [{ sku: 'x' }] }, c: { n: 2 } };

@@ -77,6 +77,31 @@ it('an idempotency key belongs to one statement, whose outcome can be looked up'
   expect(await within(client.query('SELECT n FROM once WHERE n > 0').all())).toEqual([{ n: 2 }, { n: 2 }]);
 });
 
+it('batches that stop at a failed row continue under a new key, and each key changes a row once', async () => {
+  await within(client.keyspaces.create('stopped'));
+  const rows = client.keyspace('stopped', json<unknown>());
+  await within(
+    rows.setMany(['a', 'b', 'c'].map((key) => [key, { n: key === 'b' ? 0 : 1, runs: 0 }] as const)),
+  );
+  const text = 'UPDATE stopped SET runs = runs + 1, m = 1 / n WHERE TRUE';
+  const run = async (key: string, from?: string) => {
+    const request = { text, parameters: [], idempotencyKey: utf8(key), rowsMax: 1, atomic: false };
+    let [page, cursor] = [undefined, from];
+    do {
+      page = await within(client.statements.page({ ...request, cursor }));
+      if (page.changes.failed > 0) return cursor;
+      ({ cursor } = page);
+    } while (cursor !== undefined);
+  };
+  const stopped = await run('first');
+  expect(await within(client.operation('first'))).toMatchObject({ succeeded: false });
+
+  await within(rows.set('b', { n: 1, runs: 0 }));
+  expect([await run('second', stopped), await run('second')]).toEqual([undefined, undefined]);
+  expect(await within(client.operation('second'))).toMatchObject({ succeeded: true });
+  expect(await within(client.query('SELECT DISTINCT runs FROM stopped').all())).toEqual([{ runs: 1 }]);
+});
+
 it('every write has the same depth limit, and the deepest documents are in queries and unique indexes', async () => {
   await within(client.keyspaces.create('deep'));
   await createIndex('deep', 'by_mail', '_value.mail', true);

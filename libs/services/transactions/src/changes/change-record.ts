@@ -113,6 +113,8 @@ export class ChangeRecord implements Recorder {
   /** The range of the anchor sees only its own records, so a key that the application has chosen is looked up in all. */
   async begin(): Promise<Committed | undefined> {
     const { idempotency, change, leftMs } = this.#access;
+    const { cursor } = change.request;
+    if (cursor !== undefined && idempotency.idempotencyScope === undefined) await this.#recordStart(cursor);
     if (
       this.#ownKey === undefined ||
       idempotency.idempotencyScope !== undefined ||
@@ -129,6 +131,26 @@ export class ChangeRecord implements Recorder {
       : undefined;
   }
 
+  /**
+   * A statement can continue under a new key, as after a failed row. The first record of that key leads to the cursor, so that a lookup
+   * finds the statement, and a repetition without the cursor changes no row again. It has no effect if the key has a record.
+   */
+  async #recordStart(cursor: string): Promise<void> {
+    const { change, idempotency, statementKey, fingerprint } = this.#access;
+    const saved = { cursor, changes: { changed: 0, failed: 0, failures: [], atomic: false } };
+    const result = {
+      kind: StepKind.result,
+      key: change.greatestKey ?? statementKey,
+      value: encodeSaved(saved),
+    };
+    await this.#access
+      .send({ ...NO_WRITES, success: [result] }, idempotency.idempotencyKey, fingerprint)
+      .catch((error: unknown) => {
+        // Format 6 has no such step, and other fingerprints.
+        if (!hasCode(error, 'HF_UNSUPPORTED', 'HF_IDEMPOTENCY_MISMATCH')) throw error;
+      });
+  }
+
   async find(): Promise<Committed | undefined> {
     const access = this.#access;
     const earlier = await access.find(this.#ownKey ?? (await access.derivePageKey('page')));
@@ -140,9 +162,10 @@ export class ChangeRecord implements Recorder {
   }
 
   /** Lets a lookup see that a statement of several records has ended. A failure is not reported, because the caller needs the counts. */
-  async end({ cursor }: StatementPage): Promise<void> {
+  async end({ cursor, changes }: StatementPage): Promise<void> {
     if (
       cursor !== undefined ||
+      changes?.failed !== 0 ||
       !this.#isPublic ||
       (this.#ownKey !== undefined && this.#format6 === undefined)
     )

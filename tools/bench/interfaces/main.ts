@@ -74,7 +74,10 @@ async function measure({ run, store }: Column, load: Load): Promise<Sample> {
   const used = Object.entries(store.readCpuSeconds()).map(
     ([name, total]) => [name, total - before[name]] as const,
   );
-  const client = (store.kind === 'holdfast' ? used : []).reduce((rest, [, seconds]) => rest - seconds, readAll() - allBefore);
+  const client = (store.kind === 'holdfast' ? used : []).reduce(
+    (rest, [, seconds]) => rest - seconds,
+    readAll() - allBefore,
+  );
   const times = [['client', client] as const, ...used].map(
     ([name, seconds]) => [`${name}, µs`, Math.round((1e6 * seconds) / count)] as const,
   );

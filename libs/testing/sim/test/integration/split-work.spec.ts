@@ -13,7 +13,9 @@ async function countEntries(earlyRows: number): Promise<number> {
   }
   const { entries } = await cluster.count(() => cluster.settle(db.cluster.split('late', 'k5')));
   for (const [name, n] of Object.entries(sizes))
-    expect(await cluster.settle(db.query(`SELECT COUNT(*) AS n FROM ${name} WHERE n >= 0`).all())).toEqual([{ n }]);
+    expect(await cluster.settle(db.query(`SELECT COUNT(*) AS n FROM ${name} WHERE n >= 0`).all())).toEqual([
+      { n },
+    ]);
   return entries;
 }
 

@@ -11,7 +11,7 @@ A request beyond a limit fails with a status of 4xx and changes nothing, and its
 
 /** Each limit belongs to the first section whose pattern matches its file. */
 const SECTIONS: readonly (readonly [title: string, files: RegExp])[] = [
-  ['Deno KV', /^(apps\/gateway\/src\/kv-connect|libs\/features\/deno-kv)\//],
+  ['Deno KV', /^(apps\/gateway\/src\/deno-kv|libs\/features\/deno-kv)\//],
   ['DynamoDB', /^libs\/features\/dynamodb\//],
   [
     'Keys, values, batches and transactions',
@@ -32,9 +32,10 @@ const SECTIONS: readonly (readonly [title: string, files: RegExp])[] = [
   ['Audit log', /^libs\/services\/audit\//],
   ['Jobs and backups', /^(apps\/admin|libs\/features\/backup)\//],
   ['Client library, adapters and command line', /^(libs\/(clients|features\/import)|apps\/cli)\//],
-  ['Inside the cluster', /^(libs\/(store|replication|base\/(wire|io-node))|apps\/data-node)\//],
-  ['Storage engine', /^libs\/storage\//],
+  ['Inside the cluster', /^libs\/(store|replication|storage\/encryption)\//],
 ];
+/** Most bounds in these files are details of their work, so they are listed only if an error message has them. */
+const INTERNAL = /^(libs\/(store|replication\/gossip|clients\/client)|apps\/cli)\//;
 /** The order on the page, where it differs from the order of matching. */
 const DENO_KV_POSITION = 8;
 
@@ -46,7 +47,7 @@ interface Constant {
   readonly name: string;
   readonly expression: string;
   readonly description: string;
-  /** It bounds something, and other files or error messages refer to it. The others are details of one file. */
+  /** It bounds something, and other files or error messages refer to it. */
   readonly isLimit: boolean;
 }
 
@@ -54,8 +55,12 @@ function readConstants(root: string): readonly Constant[] {
   const files = globSync('{apps/*,libs/*,libs/*/*}/src/**/*.ts', { cwd: root }).filter(
     (file) => !file.endsWith('.spec.ts'),
   );
-  return files.sort().flatMap((file) => {
-    const source = readFileSync(join(root, file), 'utf8');
+  const sources = new Map(files.sort().map((file) => [file, readFileSync(join(root, file), 'utf8')]));
+  const internal = [...sources].flatMap(([file, source]) => (INTERNAL.test(file) ? [source] : [])).join('');
+  return [...sources].flatMap(([file, source]) => {
+    const isUsed = (name: string, isExported: boolean): boolean =>
+      source.includes(`\${${name}`) ||
+      (isExported && (!INTERNAL.test(file) || internal.includes(`\${${name}`)));
     return [...source.matchAll(CONSTANT)].map(([, comment = '', exported, name, expression]) => ({
       file,
       name,
@@ -65,7 +70,7 @@ function readConstants(root: string): readonly Constant[] {
         .replaceAll(/\{@link (\S+)\}/g, '`$1`')
         .replaceAll(/\s+/g, ' ')
         .trim(),
-      isLimit: name.endsWith('_MAX') && (exported !== undefined || source.includes(`\${${name}`)),
+      isLimit: name.endsWith('_MAX') && isUsed(name, exported !== undefined),
     }));
   });
 }
@@ -99,10 +104,10 @@ function formatValue(name: string, value: number): string {
         ]
       : [[1, '']];
   const [size, unit] = units.find(([one]) => value % one === 0) ?? [1, ''];
-  return `${(value / size).toLocaleString('en-US')} ${unit}`.trim();
+  return `${(value / size).toLocaleString('en-US')} ${value === size && unit === 'days' ? 'day' : unit}`.trim();
 }
 
-/** `docs/limits.md`: every limit of the product, with the docstring of its constant. */
+/** `docs/limits.md`: the limits that users can meet, with the docstring of its constant. */
 export function limitsPage(root: string): string {
   const all = readConstants(root);
   const sections = Map.groupBy(

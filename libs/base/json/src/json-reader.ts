@@ -1,4 +1,4 @@
-import { Char, skipSpace, skipValue } from './scanner.ts';
+import { Char, isDigit, skipSpace, skipValue } from './scanner.ts';
 import { SourceText } from './source-text.ts';
 
 /** The levels of a response around a stored value, which do not count towards the depth of that value. */
@@ -58,6 +58,16 @@ export class JsonReader {
 
   value(): unknown {
     return JSON.parse(this.source());
+  }
+
+  /** A safe integer that is written with digits only. */
+  count(): number {
+    const start = this.#skipValue();
+    let count = 0;
+    for (let at = start; at < this.#at; at++)
+      count = isDigit(this.#bytes[at]) ? 10 * count + (this.#bytes[at] - Char.zero) : Number.NaN;
+    if (!Number.isSafeInteger(count)) throw new SyntaxError(`no count at byte ${start}`);
+    return count;
   }
 
   string(): string {

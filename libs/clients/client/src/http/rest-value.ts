@@ -1,4 +1,4 @@
-import { briefBytes, copyBriefly, EMPTY_BYTES, utf8, fromBase64 } from '@holdfast/io';
+import { briefBytes, EMPTY_BYTES, utf8, fromBase64 } from '@holdfast/io';
 import type { JsonReader } from '@holdfast/json';
 
 /**
@@ -28,11 +28,11 @@ export function readShownValue(reader: JsonReader): ShownValue {
   let lease: number | undefined;
   reader.object((name) => {
     if (name === 'key_base64url') key = fromBase64(reader.string(), briefBytes);
-    else if (name === 'revision') revision = parseRevision(reader.source());
+    else if (name === 'revision') revision = reader.count();
     else if (name === 'content_type') contentType = utf8(reader.string());
     else if (name === 'expires_at') expiresAtMs = Date.parse(reader.string()) || 0;
-    else if (name === 'lease') lease = parseRevision(reader.source());
-    else if (name === 'value') value = copyBriefly(reader.sourceBytes());
+    else if (name === 'lease') lease = reader.count();
+    else if (name === 'value') value = reader.sourceBytes();
     else if (name === 'text') value = utf8(reader.string());
     else if (name === 'base64') value = fromBase64(reader.string(), briefBytes);
   });
@@ -49,10 +49,4 @@ export function readShownRow(reader: JsonReader): ShownRow {
   const shown = readShownValue(reader);
   if (shown.key === undefined || shown.revision === 0) throw new SyntaxError('a row without key or revision');
   return shown as ShownRow;
-}
-
-function parseRevision(json: string): number {
-  const revision = Number(json);
-  if (!Number.isSafeInteger(revision) || revision < 0) throw new SyntaxError('not a revision');
-  return revision;
 }

@@ -45,7 +45,7 @@ interface Response<Body> {
 
 /**
  * Requests that are sent once and exactly as given. They are for routes that the client library has no methods for: the admin app, the
- * audit log, and the probes of `doctor`. Failures are `ClusterError`s.
+ * audit log, the probes of `doctor`, and the lines of an export. Failures are `ClusterError`s.
  */
 export class HttpConnection implements AsyncDisposable {
   /** The one in use is first. */

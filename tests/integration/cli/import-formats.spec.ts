@@ -271,3 +271,20 @@ it('says that a query omits a value that is not JSON', async () => {
   const { err } = await holdfast('query', `SELECT * FROM ${keyspace}`, '--format', 'ndjson');
   expect(err).toContain('omits the values that are not JSON (1)');
 });
+
+it.each([
+  ['only documents', ''],
+  ['a row of text after many documents', '{"key":"a/9 text","text":"x"}\n'],
+])('copies a listing with %s into a file as it prints its rows', async (_, other) => {
+  const documents = Array.from(
+    { length: 300 },
+    (__, n) => `{"key":"${n % 3 ? 'a/' : 'b'}${n}","value":{"é":${n}}}\n`,
+  );
+  await load('rows.ndjson', documents.join('') + other);
+  const file = join(folder, `${keyspace}-export.ndjson`);
+  const { out } = await holdfast('export', file, '-k', keyspace, '--prefix', 'a/', '--json');
+  expect(JSON.parse(out)).toEqual({ rows: other === '' ? 200 : 201 });
+  expect(readFileSync(file, 'utf8')).toBe(
+    (await holdfast('export', '-', '-k', keyspace, '--prefix', 'a/')).out,
+  );
+});

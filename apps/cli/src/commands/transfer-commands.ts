@@ -9,10 +9,13 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { detectFormat, type Format, FORMATS } from '@holdfast/import';
+import { equalBytes } from '@holdfast/io';
 import { type Command, Option } from 'commander';
-import { connectionOptions, type ConnectionOptions } from '../connection.ts';
+import { connectionOptions, type ConnectionOptions, isGateway } from '../connection.ts';
+import { HttpConnection } from '../http-connection.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
+import { copyListing, type Stop } from '../rows/copy-listing.ts';
 import { DocumentWriter } from '../rows/document-writer.ts';
 import { toDocument } from '../rows/documents.ts';
 import { ExportSource } from '../rows/export-source.ts';
@@ -21,6 +24,7 @@ import { isRegularFile, STANDARD_STREAM } from '../rows/import-input.ts';
 import { findImportObstacle } from '../rows/keyspace-values.ts';
 import { rawOption } from '../rows/raw-option.ts';
 import { createRowCsvWriter, formatLine } from '../rows/row-format.ts';
+import { checkSameKeyspace } from '../rows/same-keyspace.ts';
 import { ClientStore } from '../store/client-store.ts';
 import { type ReadLevel, type Row, SCAN_LEVELS } from '../store/store.ts';
 import { nonEmpty, UsageError } from '../usage-error.ts';
@@ -99,7 +103,6 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
   if (resume && format === 'json') throw new UsageError('a JSON array cannot be resumed; NDJSON and CSV can');
   const tail = exists ? await readTail(file, format, raw) : undefined;
   const whole = { prefix: prefix === undefined ? undefined : Buffer.from(prefix) };
-  const bounds = tail?.key === undefined ? whole : rest(tail.key, whole.prefix);
   await using store = await ClientStore.open(options);
   const described = await store.describe(keyspace, resume);
   const obstacle = findImportObstacle(described);
@@ -135,22 +138,38 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
   try {
     // An eventual export rescues all that the remaining nodes have. The revision that their ranges have in common can be older.
     const snapshot = consistency !== 'eventual';
-    const scan = (): AsyncIterable<Row> => store.scan(keyspace, { consistency, snapshot, ...bounds });
+    const isPlain = format === 'ndjson' && key === undefined && !exact && consistency === undefined;
+    const stop: Stop | undefined =
+      isPlain && target !== undefined && tail === undefined && described?.replication === 'raft'
+        ? await copyFromGateway(store, options, (lines, count) => {
+            writeFileSync(target, lines);
+            progress.update(0, (rows += count));
+          })
+        : {};
+    const from = stop?.key ?? tail?.key;
+    const bounds = from === undefined ? whole : rest(from, whole.prefix);
+    const scan = (): AsyncIterable<Row> | Row[] =>
+      stop === undefined
+        ? []
+        : store.scan(keyspace, { consistency, snapshot, revision: stop.revision, ...bounds });
     // What has gone to standard output cannot be taken back when a later row is refused.
     if (standard && key !== undefined)
       for await (const row of scan()) if (row.lease === undefined) toDocument(row, key, format);
     for await (const row of scan()) {
+      if (stop?.key?.equals(row.key) === true) continue;
       if (row.lease !== undefined) {
         leased++;
         continue;
       }
-      valuesOfKey = lastKey?.equals(row.key) === true ? valuesOfKey + 1 : 1;
+      valuesOfKey = lastKey !== undefined && equalBytes(lastKey, row.key) ? valuesOfKey + 1 : 1;
       lastKey = row.key;
       if (valuesOfKey === 2) concurrentKeys++;
       if (documents === undefined) write(formatLine(row, exact, csv));
       else documents.add(key === undefined ? formatLine(row, exact) : toDocument(row, key, format));
       if (++rows % PROGRESS_ROWS === 0) progress.update(0, rows);
     }
+    // A successor of the keyspace has no rows at that revision.
+    if (stop?.key !== undefined) checkSameKeyspace(described?.id, (await store.describe(keyspace, true))?.id);
     const remarks = (await documents?.end()) ?? csv?.listRemarks() ?? [];
     flush();
     for (const remark of remarks) output.note(remark);
@@ -174,6 +193,16 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
   if (standard) return;
   if (json) output.json({ rows, ...(leased > 0 && { omitted: leased }) });
   else output.line(`${rows} rows written to ${file}`);
+}
+
+async function copyFromGateway(
+  { target }: ClientStore,
+  options: ExportOptions,
+  write: (lines: Buffer, rows: number) => void,
+): Promise<Stop | undefined> {
+  if (target === undefined || !isGateway(target)) return {};
+  await using connection = new HttpConnection(target);
+  return await copyListing(connection, options, write);
 }
 
 /** The keys from `start` on with the prefix. */

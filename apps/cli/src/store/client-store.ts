@@ -19,7 +19,14 @@ import {
 import type { WriteFailure } from '@holdfast/import';
 import { EMPTY_BYTES } from '@holdfast/io';
 import { toClusterError, isOfConnection } from '../client-error.ts';
-import { type ConnectionOptions, connectTo, currentToken, isGateway, resolveTarget } from '../connection.ts';
+import {
+  type ConnectionOptions,
+  connectTo,
+  currentToken,
+  isGateway,
+  resolveTarget,
+  type Target,
+} from '../connection.ts';
 import {
   asBuffer,
   type Change,
@@ -41,6 +48,8 @@ const DAY_MS = 24 * 60 * 60 * 1000;
 export class ClientStore implements AsyncDisposable {
   /** Stores with the same scope share their idempotency keys: a gateway keeps those of each tenant apart. Contains the token. */
   readonly keyScope: string;
+  /** Undefined for a client of the caller. */
+  readonly target: Target | undefined;
   readonly #client: Client;
 
   /** The caller must dispose of it. @throws UsageError, HoldfastError */
@@ -49,10 +58,12 @@ export class ClientStore implements AsyncDisposable {
     return new ClientStore(
       await connectTo(target),
       isGateway(target) ? `gateway ${currentToken(target) ?? ''}` : 'nodes',
+      target,
     );
   }
 
-  constructor(client: Client, keyScope: string) {
+  constructor(client: Client, keyScope: string, target?: Target) {
+    this.target = target;
     this.keyScope = keyScope;
     this.#client = client;
   }

@@ -1,4 +1,5 @@
 import { STREAM_FIELDS } from '@holdfast/http';
+import { isAscii } from 'node:buffer';
 import type { ServerResponse } from 'node:http';
 import { HoldfastError } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
@@ -41,8 +42,8 @@ export class LineStream {
    * @param text complete lines of JSON.
    * @throws HoldfastError HF_CANCELLED when the reader has disconnected or accepts nothing for too long.
    */
-  async write(text: string): Promise<void> {
-    const bytes = Buffer.from(onOneLine(text));
+  async write(text: string | Buffer): Promise<void> {
+    const bytes = typeof text !== 'string' && isAscii(text) ? text : Buffer.from(onOneLine(text.toString()));
     const most = Math.max(PIECE_BYTES_MIN, this.#exchange.pieceBytesMax);
     for (let at = 0; at < bytes.length; at += most) {
       const piece = bytes.subarray(at, at + most);

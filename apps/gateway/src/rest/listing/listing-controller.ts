@@ -226,10 +226,10 @@ async function stream(execution: ListingExecution, reply: FastifyReply): Promise
   let count = 0;
   /** A page has at least one row, however large. */
   let excessBytes = 0;
-  const next = async (): Promise<string> => {
+  const next = async (): Promise<Buffer | undefined> => {
     exchange.giveBack(excessBytes);
     excessBytes = 0;
-    if (listing.complete || count >= limit) return '';
+    if (listing.complete || count >= limit) return undefined;
     const page = await listing.next({
       rows: Math.min(limit - count, STREAM_PAGE.rows),
       bytes: STREAM_PAGE.bytes,
@@ -242,7 +242,7 @@ async function stream(execution: ListingExecution, reply: FastifyReply): Promise
       exchange.hold(bytes.length);
       excessBytes = bytes.length;
     }
-    return bytes.length === 0 ? '' : `${bytes.toString()}\n`;
+    return bytes.length === 0 ? undefined : Buffer.concat([bytes, Buffer.of(0x0a)]);
   };
   // Until the first page is complete, a failure can be reported by the status.
   const first = await next();
@@ -254,7 +254,7 @@ async function stream(execution: ListingExecution, reply: FastifyReply): Promise
   exchange.onEnd(abort);
   try {
     for (let text = first; ; text = await next()) {
-      if (text !== '') await lines.write(text);
+      if (text !== undefined) await lines.write(text);
       if (listing.complete || count >= limit) break;
     }
     lines.end(`{"end":{${execution.formatTail(count)}}}\n`);

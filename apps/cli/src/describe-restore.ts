@@ -22,22 +22,21 @@ export function describeRestoredState(
   if (overwrite) lines.push(`Not undone: rows that were added to ${to} later. --rollback removes them.`);
   if (earlier !== undefined) {
     const { since, written, deleted, last } = earlier;
-    const known = `Since ${formatMoment(since)}, there were`;
     lines.push(
       last === 0
-        ? `Not undone: earlier changes. ${known} none.`
-        : `Not undone: earlier changes. ${known} ${formatCount(written, 'write')} and ${formatCount(deleted, 'deletion')}, the last at ${formatMoment(last)}.`,
+        ? `Nothing else had changed since ${formatMoment(since)}.`
+        : `Not undone: earlier changes. ${formatCount(written, 'write')} and ${formatCount(deleted, 'deletion')} since ${formatMoment(since)}, the last at ${formatMoment(last)}.`,
     );
   }
   return lines.join('\n');
 }
 
 export function describeDryRun(preview: RestoredBackup, scope: RestoreScope): string {
-  const { changes } = preview;
-  const state = describeRestoredState(preview, scope);
-  return changes === undefined
-    ? state
-    : `${state}\nThe restore would add ${formatCount(changes.added, 'row')}, replace ${changes.replaced} and remove ${changes.removed}.`;
+  const { changes, effects = [] } = preview;
+  const counts =
+    changes &&
+    `The restore would add ${formatCount(changes.added, 'row')}, replace ${changes.replaced} and remove ${changes.removed}.`;
+  return [describeRestoredState(preview, scope), counts ?? [], effects].flat().join('\n');
 }
 
 export function describeRestoredCounts({ rows, messages = 0 }: RestoredBackup): string {

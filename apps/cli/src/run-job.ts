@@ -24,7 +24,7 @@ export interface Job {
   readonly error?: { readonly code: string; readonly message: string; readonly outcome?: 'not_applied' };
 }
 
-/** The result of a new job. @throws ClusterError when it has not succeeded */
+/** The result of a new job, which SIGINT and SIGTERM cancel. @throws ClusterError when it has not succeeded */
 export async function runJob<T>(
   options: AdminOptions,
   kind: string,
@@ -32,7 +32,14 @@ export async function runJob<T>(
   output: Output,
 ): Promise<T> {
   await using admin = await openAdmin(options);
-  return (await awaitJob(admin, await startJob(admin, kind, parameters), output)).result as T;
+  const abort = new AbortController();
+  const interrupt = (): void => abort.abort();
+  process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
+  try {
+    return (await awaitJob(admin, await startJob(admin, kind, parameters), output, abort.signal)).result as T;
+  } finally {
+    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
+  }
 }
 
 export async function startJob(admin: HttpConnection, kind: string, parameters: object): Promise<Job> {
@@ -49,14 +56,33 @@ export async function changeJob(admin: HttpConnection, id: string, action: 'canc
   return (await admin.json({ method: 'POST', path: `/v1/jobs/${encodeURIComponent(id)}:${action}` })) as Job;
 }
 
-/** @throws ClusterError when the job has not succeeded */
-export async function awaitJob(admin: HttpConnection, begun: Job, output: Output): Promise<Job> {
+/** @param signal cancels the job. Without one, it outlives the command @throws ClusterError when the job has not succeeded */
+export async function awaitJob(
+  admin: HttpConnection,
+  begun: Job,
+  output: Output,
+  signal?: AbortSignal,
+): Promise<Job> {
   let job = begun;
   const { id, kind } = begun;
   let bar: Progress | undefined;
+  let isCancelled = false;
+  const leave = (): void => {
+    output.note(`the job ${id} continues. To stop it: holdfast job cancel ${id}`);
+    process.kill(process.pid, 'SIGINT');
+  };
+  if (signal === undefined) process.once('SIGINT', leave);
   try {
     while (job.state === 'waiting' || job.state === 'running') {
-      await sleep(POLL_MS);
+      await sleep(POLL_MS, undefined, isCancelled ? {} : { signal }).catch(async () => {
+        isCancelled = true;
+        output.note(`cancelling the job ${id}`);
+        // It can have ended meanwhile, which the next poll shows.
+        await changeJob(admin, id, 'cancel').catch((error: unknown) => {
+          if (!(error instanceof ClusterError)) throw error;
+          if (error.status !== 409) throw toPollError(id, error);
+        });
+      });
       job = await fetchJob(admin, id).catch((error: unknown) => {
         throw error instanceof ClusterError ? toPollError(id, error) : error;
       });
@@ -66,6 +92,7 @@ export async function awaitJob(admin: HttpConnection, begun: Job, output: Output
       bar.update(done, done);
     }
   } finally {
+    process.off('SIGINT', leave);
     bar?.[Symbol.dispose]();
   }
   for (const warning of (job.result as { warnings?: readonly string[] } | undefined)?.warnings ?? [])

@@ -1,6 +1,7 @@
 /** What an operator does with the command line and the admin app, once for each feature. `tests/long` has the faults. */
 import { once } from 'node:events';
 import { mkdtempSync, writeFileSync } from 'node:fs';
+import { createServer as createHttpServer } from 'node:http';
 import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import type { AuditPage } from '@holdfast/audit';
@@ -110,12 +111,14 @@ describe('the command line', () => {
     expect(await watch.ended).toEqual({ code: 0, err: '', out: 'put\tbefore\t1\nput\tafter\t2\n' });
   });
 
-  it('fails doctor while one of the gateways does not respond', async () => {
+  it.each(['gateway', 'admin'])('fails doctor while one %s of two does not respond', async (role) => {
     await using silent = createServer((socket) => socket.destroy()).listen(0, '127.0.0.1');
     await once(silent, 'listening');
     const address = `127.0.0.1:${(silent.address() as AddressInfo).port}`;
-    const { code, out } = await holdfast(`doctor --url ${cluster.gatewayUrl},${address}`);
-    expect({ code, out }).toEqual({ code: 1, out: expect.stringMatching(/^BAD .*gateway/m) });
+    const { code, out } = await holdfast(
+      `doctor ${role === 'admin' ? `--admin ${cluster.adminUrl}` : `--url ${cluster.gatewayUrl}`},${address}`,
+    );
+    expect({ code, out }).toEqual({ code: 1, out: expect.stringMatching(new RegExp(`^BAD .*${role}`, 'm')) });
   });
 
   it('imports what it has exported', async () => {
@@ -175,6 +178,55 @@ describe('jobs', () => {
     expect(await cluster.call(cluster.adminUrl, 'GET', `/v1/jobs/${refused.id}`)).not.toHaveProperty(
       'error.outcome',
     );
+  });
+
+  it('show what a rollback takes from a keyspace besides rows', async () => {
+    await create('stripped');
+    await db.indexes.create('stripped', 'kept', ['n'], { where: 'n > 0' });
+    await db.schemas.set('stripped', { type: 'object' });
+    await succeed('job start backup');
+    const listEffects = async (options = '') =>
+      JSON.parse(await succeed(`backup restore --keyspace stripped --rollback --dry-run --json${options}`))
+        .effects;
+    expect(await listEffects()).toEqual([]);
+
+    const folder = mkdtempSync(join(cluster.directory, 'migrations-'));
+    writeFileSync(join(folder, 'records-keyspace.txt'), 'stripped_records');
+    writeFileSync(join(folder, '0001_index.sql'), 'CREATE UNIQUE INDEX later ON stripped (n);');
+    await succeed(`migrate ${folder}`);
+    await db.schemas.set('stripped', { type: 'object', required: ['n'] });
+    await succeed('feed put changes --queue out --keyspace stripped');
+    const doubt = 'Its migrations would be in doubt.';
+    expect(await listEffects()).toEqual([
+      'The index "later" would be removed.',
+      'The schema would return to its earlier definition.',
+      'The feed "changes" would fail.',
+      doubt,
+    ]);
+    expect(await listEffects(' --prefix a')).toEqual([doubt]);
+    await succeed('keyspace delete stripped --yes');
+  });
+
+  it.each([
+    ['backup restore --keyspace k', 'the job j was cancelled'],
+    ['job start restore', 'the job j continues'],
+  ])('do not silently outlive an interrupted %s', async (line, message) => {
+    let state = 'running';
+    await using admin = createHttpServer((request, response) => {
+      if (request.url === '/v1/jobs/j:cancel') state = 'cancelled';
+      if (request.method === 'GET') admin.emit('polled');
+      response.setHeader('content-type', 'application/json').end(JSON.stringify({ id: 'j', state }));
+    }).listen(0, '127.0.0.1');
+    await once(admin, 'listening');
+    const url = `http://127.0.0.1:${(admin.address() as AddressInfo).port}`;
+    const running = startCommand(cluster.directory, [...line.split(' '), '--admin', url]);
+    await once(admin, 'polled');
+    running.process.kill('SIGINT');
+    expect(await running.ended).toEqual({
+      code: expect.not.toBeOneOf([0]),
+      out: '',
+      err: expect.stringContaining(message),
+    });
   });
 
   it.each([

@@ -55,7 +55,10 @@ const restored = z
       .optional()
       .describe('As it was just before the change with this revision, which `backup-history` shows.'),
     revision: z.int().min(1).optional().describe('The `asOf` of a dry run, in place of `at` and `before`.'),
-    dry_run: z.boolean().optional().describe('Change nothing. The result has the `changes` of a keyspace.'),
+    dry_run: z
+      .boolean()
+      .optional()
+      .describe('Change nothing. The result has the `changes` of rows, and the other `effects`.'),
     keyspace: keyspaceName
       .optional()
       .describe('Only this keyspace, into this cluster. Without it: everything, into a new, empty cluster.'),

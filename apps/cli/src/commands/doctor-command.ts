@@ -77,6 +77,8 @@ async function* checkCluster(
     // This machine can have other addresses of gateways than the admin app.
     const failure = await facts.gateways().then(() => undefined, asError);
     if (isDown(failure)) yield { ok: false, text: `a gateway does not respond: ${failure.message}` };
+    for (const url of await facts.silentAdmins())
+      yield { ok: false, text: `the admin app ${url} does not respond` };
   }
   yield* checkPath(target, options);
 }

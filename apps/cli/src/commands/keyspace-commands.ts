@@ -136,7 +136,7 @@ export function addKeyspaceCommands(program: Command, output: Output): void {
     .option('-y, --yes', 'do not ask for confirmation')
     .action(async (name: string, options: ConnectionOptions & { readonly yes?: boolean }) => {
       if (options.yes !== true)
-        await confirmName(output, `This deletes the keyspace ${name} with all its values`, name);
+        await confirmName(output, `This deletes the keyspace ${name} with all its values.`, name);
       await using client = await openClient(options);
       show(options, await client.keyspaces.delete(name));
     });

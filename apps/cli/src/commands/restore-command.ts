@@ -72,8 +72,8 @@ export function addRestoreCommands(backups: Command, output: Output): void {
       '--api-keys',
       'API keys, DynamoDB credentials and webhooks too; those that were revoked since work again',
     )
-    .option('--dry-run', 'check the restore and count the rows that would change')
-    .option('--yes', 'in a terminal, do not ask before rows are replaced or removed')
+    .option('--dry-run', 'check the restore, and show what it would change')
+    .option('--yes', 'in a terminal, do not ask before anything is replaced or removed')
     .description('write a backup, or a part of it, into a cluster')
     .action((place: string | undefined, flags: RestoreFlags) => restore(place, flags, output));
 
@@ -122,7 +122,7 @@ async function restore(place: string | undefined, flags: RestoreFlags, output: O
     const preview = await run({ dryRun: true });
     const text = describeDryRun(preview, flags);
     const { replaced = 1, removed = 0 } = preview.changes ?? {};
-    if (replaced + removed > 0) await confirmName(output, text, to);
+    if (replaced + removed + (preview.effects?.length ?? 0) > 0) await confirmName(output, text, to);
     else output.note(text);
     chosen = { backup: preview.backup.id, revision: preview.asOf };
   }

@@ -18,7 +18,11 @@ import type { Health } from './health.ts';
 export function readClusterFacts(
   gateway: Target,
   admin: Target,
-): ClusterFacts & { cluster(): Promise<ClusterStatus>; health(): Promise<Health> } {
+): ClusterFacts & {
+  cluster(): Promise<ClusterStatus>;
+  health(): Promise<Health>;
+  silentAdmins(): Promise<readonly string[]>;
+} {
   const [gateways, admins] = [gateway, admin].map((all) =>
     splitAddresses(all.url).map((url) => ({ ...all, url })),
   );
@@ -57,6 +61,10 @@ export function readClusterFacts(
     schedules: async () => (await get<{ schedules: ScheduleFacts[] }>(admin, '/v1/schedules')).schedules,
     cluster: () => get<ClusterStatus>(gateway, '/v1/cluster'),
     health: () => get<Health>(admin, '/v1/health'),
+    async silentAdmins() {
+      const results = await Promise.allSettled(admins.map((one) => get(one, '/healthz')));
+      return admins.filter((_, i) => results[i].status === 'rejected').map(({ url }) => url);
+    },
     drills: async () => (await get<{ jobs: { state: string }[] }>(admin, '/v1/jobs?kind=backup-drill')).jobs,
     backups: once(() => get<BackupFacts>(admin, '/v1/backups')),
     auditProblems: async () => (await verifyCluster(gateway)).problems,

@@ -12,6 +12,8 @@ import type { BackupWorld, TaskOptions } from './task.ts';
 /** How often one search for the versions of a key reads a complete backup with its log. */
 const BACKUPS_READ_MAX = 8;
 const EXCERPT_CHARS = 100;
+const IF_DELETED =
+  'If the keyspace was deleted, restore it with --before and the revision from: holdfast audit --action keyspace.delete --json';
 /** The log backup is a few seconds behind the cluster. */
 export const LOG_WAITS = { count: 4, ms: 4000 };
 
@@ -48,7 +50,7 @@ export async function listKeyVersions(
   const get = { kind: OpKind.getRevision, keyspace, key: utf8(key) };
   const present = await execute(world, get, signal).catch((cause: unknown) => {
     if (!hasCode(cause, 'HF_KEYSPACE_NOT_FOUND')) throw cause;
-    const detail = `there is no keyspace ${keyspace}. If it was deleted, the audit log has the time to restore: holdfast audit --action keyspace.delete`;
+    const detail = `there is no keyspace ${keyspace}. ${IF_DELETED}`;
     throw new HoldfastError('HF_NOT_FOUND', { detail, cause });
   });
   for (let waits = 0; ; waits++) {
@@ -62,8 +64,13 @@ export async function listKeyVersions(
       await sleep(world.clock, LOG_WAITS.ms);
       continue;
     }
+    const subject = `${JSON.stringify(key)} in ${keyspace}`;
+    const missing =
+      present.found || latest !== undefined
+        ? `the backups and the log do not have the latest change of ${subject}: check that the log backup runs`
+        : `neither the cluster nor its backups have ${subject}: check the key. ${IF_DELETED}`;
     const detail = hasLog
-      ? `the backups and the log do not have the latest change of ${JSON.stringify(key)} in ${keyspace}: check the key, and that the log backup runs`
+      ? missing
       : 'the backups have only single moments, because the log backup is off: restore one of those';
     throw new HoldfastError('HF_NOT_FOUND', { detail });
   }

@@ -35,6 +35,7 @@ import {
 import { countEarlierChanges, type EarlierChanges } from './restore/earlier-changes.ts';
 import { findMoment } from './restore/find-moment.ts';
 import { previewChanges, type RestoreChanges } from './restore/preview-changes.ts';
+import { previewEffects } from './restore/preview-effects.ts';
 import { InheritedRecords } from './restore/inherited-records.ts';
 import { KeyspaceReplacement } from './restore/keyspace-replacement.ts';
 import { PrefixRestore } from './restore/prefix-restore.ts';
@@ -71,8 +72,10 @@ export interface RestoredBackup {
   readonly revision: number;
   /** The revision of the backup whose state was restored. */
   readonly asOf: number;
-  /** Only of the dry run of a part. */
+  /** Only of a dry run. */
   readonly changes?: RestoreChanges | undefined;
+  /** Only of a dry run: sentences about the indexes, the schema, the feeds and the migrations that the restore would affect. */
+  readonly effects?: readonly string[] | undefined;
   /** Only of a part before a change. */
   readonly earlier?: EarlierChanges | undefined;
   /** Only of a keyspace that has got its queues back: the messages that were added. */
@@ -122,7 +125,7 @@ export async function restoreBackup(
     const { backup, chain, revision } = open;
     const run = new RestoreRun(world, options, chain, revision, checkpoint);
     const readableAt = options.part === undefined ? await run.everything() : await run.part(options.part);
-    const { rows, bytes, attention, changes, earlier, messages } = run;
+    const { rows, bytes, attention, changes, effects, earlier, messages } = run;
     const ms = world.clock.monotonicMs() - sinceMs;
     return {
       backup,
@@ -133,6 +136,7 @@ export async function restoreBackup(
       ms,
       attention,
       ...(changes && { changes }),
+      ...(effects && { effects }),
       ...(earlier && { earlier }),
       ...(messages !== undefined && { messages }),
     };
@@ -152,6 +156,7 @@ class RestoreRun {
   #isResumable: boolean;
   attention: readonly Attention[] = [];
   changes: RestoreChanges | undefined;
+  effects: readonly string[] | undefined;
   earlier: EarlierChanges | undefined;
   messages: number | undefined;
   /** Including the rows that an interrupted attempt has written, if they are kept. */
@@ -186,6 +191,13 @@ class RestoreRun {
     const system = await this.#system();
     if (this.#options.dryRun === true) {
       await cluster.check(system);
+      let added = 0;
+      for (const record of system.keyspaces) {
+        const selection = await this.#selection(record, EMPTY_BYTES);
+        for await (const { count } of selectedBlocks(this.#world, selection, undefined, signal))
+          added += count;
+      }
+      this.changes = { added, replaced: 0, removed: 0 };
       return 0;
     }
     const isWritten = (await cluster.resumeOpening()) || this.#from?.isWritten === true;
@@ -268,6 +280,13 @@ class RestoreRun {
     await companion?.checkFormat();
     if (this.#options.dryRun === true) {
       this.changes = await previewChanges(world, selection, target, mode, signal);
+      if (target?.replication === 'raft')
+        this.effects = [
+          ...(await previewEffects(world, selection, system, { target, mode }, signal)),
+          ...((await this.#keepsMigratedState(target)) || !(await isMigratedSince(world.client, to, 0))
+            ? []
+            : ['Its migrations would be in doubt.']),
+        ];
       return 0;
     }
     const revision =

@@ -16,7 +16,7 @@ const WINDOW_MS = 10 * 60_000;
  * belong to one accident, so only the operator can tell whether these do.
  */
 export interface EarlierChanges {
-  /** They are counted after this revision: ten minutes before the moment, or a later one if the backups do not reach back so far. */
+  /** They are counted after this revision: ten minutes before the moment, or a later one if the backups or the keyspace do not reach back so far. */
   readonly since: number;
   readonly written: number;
   readonly deleted: number;
@@ -29,7 +29,8 @@ export async function countEarlierChanges(
   { chain, revision, keyspace, prefix }: BackedUpRows,
   signal: AbortSignalLike | undefined,
 ): Promise<EarlierChanges> {
-  const start = revisionAt(revisionToMs(revision) - WINDOW_MS);
+  // A restore gives a keyspace a new id, under which the log has none of its earlier changes.
+  const start = Math.max(revisionAt(revisionToMs(revision) - WINDOW_MS), keyspace.replacedAt ?? 0);
   let changes: EarlierChanges = { since: revision, written: 0, deleted: 0, last: 0 };
   const extend = async ([complete, ...later]: readonly Manifest[]): Promise<void> => {
     const next = { ...changes, since: Math.max(complete.revision, start) };

@@ -883,13 +883,16 @@ it('the dry run of a restore of everything refuses a cluster with rows, and leav
   const objects = new DirectoryStore(new SimDisk({ seed: 1 }), '/backups');
   const [source, target] = [1, 2].map((seed) => new BackupCluster(seed, objects));
   const { id } = await source.settle(
-    source.client.ready().then(() => createBackup(source.backups)),
+    source.client
+      .ready()
+      .then(() => source.client.keyspace('default').set('k', 0))
+      .then(() => createBackup(source.backups)),
     WAIT_MS_MAX,
   );
   const dryRun = () => restoreBackup(target.backups, { backup: id, dryRun: true });
   const run = async () => {
     await target.client.ready();
-    expect(await dryRun()).toMatchObject({ rows: 0 });
+    expect(await dryRun()).toMatchObject({ rows: 0, changes: { added: 1 } });
     await target.client.keyspace('default').set('k', 1);
     await expect(dryRun()).rejects.toThrow('the cluster is not empty');
   };

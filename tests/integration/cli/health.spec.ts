@@ -1,5 +1,5 @@
 /** The console, `holdfast doctor` and the metrics show one verdict. */
-import { renameSync } from 'node:fs';
+import { globSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, it } from 'vitest';
 import { command } from '../../framework/command.ts';
@@ -64,4 +64,10 @@ it('reports lost backups, and a failed drill until one succeeds', async () => {
   expect((await holdfast('job start backup-drill')).code).toBe(0);
   expect(await listProblems()).toEqual([]);
   expect(await listAlerting()).toEqual([]);
+});
+
+it('reports that the newest backup lacks a part, although an older one is sound', async () => {
+  expect((await holdfast('job start backup')).code).toBe(0);
+  rmSync(globSync(join(cluster.directory, 'backups/parts/*')).toSorted().at(-1) ?? '');
+  expect(await listProblems()).toEqual([expect.stringContaining('The newest backup is damaged')]);
 });

@@ -10,6 +10,7 @@ import {
   type TaskOptions,
   type VerifiedBackup,
   verifyBackup,
+  type VerifyBackupOptions,
 } from '@holdfast/backup';
 import { asError, type Clock, parseAgoMs } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
@@ -182,15 +183,37 @@ export function backupKinds({ backups, ledger, clock, log }: BackupKindsParts): 
       return { ...result, attention: listed, attention_count: attention.length };
     },
   };
+  /** Records whether the backup is damaged. @throws HoldfastError HF_CORRUPTION with the names of damaged objects */
+  const prove = async (options: VerifyBackupOptions): Promise<VerifiedBackup> => {
+    const result = await sound(
+      verifyBackup(await backups.world(), options).catch(async (error: unknown) => {
+        if (error instanceof DamagedObjectError && options.backup !== undefined)
+          await ledger.checked(options.backup, error.message);
+        throw error;
+      }),
+    );
+    const { problems, backup, depth } = result;
+    if (problems.length === 0) {
+      // Checksums alone do not refute what a deeper check has found.
+      if (depth !== 'objects') await ledger.checked(backup.id, undefined);
+      return result;
+    }
+    const named = problems.slice(0, NAMED_MAX).map(({ object, problem }) => `${object}: ${problem}`);
+    const detail = `${backup.id} has ${problems.length} damaged objects: ${named.join('; ')}`;
+    // A part can also belong to a base of this backup, or to the log.
+    for (const id of new Set(problems.map(({ object }) => findOwner(object, backup.id))))
+      if (id !== undefined) await ledger.checked(id, detail);
+    throw new HoldfastError('HF_CORRUPTION', { detail, retryable: false });
+  };
   const verify: BackupKind<z.output<typeof verified>> = {
     name: 'backup-verify',
     description: 'Reads a backup and compares it with its checksums.',
     parameters: verified,
     target: () => 'backup-verify',
     ...common,
-    async run(context, task) {
+    run(context, task) {
       const { backup, depth, from_cluster: identity } = context.parameters;
-      return proven(verifyBackup(await backups.world(), { ...task, backup, depth, fromCluster: identity }));
+      return prove({ ...task, backup, depth, fromCluster: identity });
     },
   };
   const drill: BackupKind<object> = {
@@ -204,7 +227,7 @@ export function backupKinds({ backups, ledger, clock, log }: BackupKindsParts): 
       // After an interruption, the same backup is restored, which also removes the keyspaces of the first attempt.
       const backup = chosenOnly.safeParse(context.checkpoint).data?.backup;
       const options = { ...task, backup, onChosen: saveChoice(context), depth: 'restored' } as const;
-      const result = await proven(verifyBackup(await backups.world(), options));
+      const result = await prove(options);
       await ledger.proven(result, clock.wallMs());
       return result;
     },
@@ -259,6 +282,11 @@ function toJobKind<P>(kind: BackupKind<P>, log: Logger): JobKind<P> {
   };
 }
 
+/** The backup that a damaged object belongs to; undefined for the log. */
+function findOwner(object: string, checked: string): string | undefined {
+  return /^log(?:-parts)?\//.test(object) ? undefined : (/^parts\/([^.]+)\./.exec(object)?.[1] ?? checked);
+}
+
 function saveChoice(context: JobContext): (chosen: ChosenBackup) => Promise<void> {
   return ({ backup }) => context.save({ backup: backup.id });
 }
@@ -278,16 +306,6 @@ function toTaskOptions(context: JobContext): TaskOptions {
       }
     },
   };
-}
-
-/** @throws HoldfastError HF_CORRUPTION with the names of damaged objects */
-async function proven(verifying: Promise<VerifiedBackup>): Promise<VerifiedBackup> {
-  const result = await sound(verifying);
-  const { problems, backup } = result;
-  if (problems.length === 0) return result;
-  const named = problems.slice(0, NAMED_MAX).map(({ object, problem }) => `${object}: ${problem}`);
-  const detail = `${backup.id} has ${problems.length} damaged objects: ${named.join('; ')}`;
-  throw new HoldfastError('HF_CORRUPTION', { detail, retryable: false });
 }
 
 /** @throws HoldfastError HF_CORRUPTION for a damaged object */

@@ -7,6 +7,9 @@ const WATCHED = 'backup-state/watched';
 const PROVEN = 'backup-state/proven';
 /** Followed by the kind of a job. */
 const FAILED = 'backup-state/failed/';
+/** Followed by the id of a backup. */
+const DAMAGED = 'backup-state/damaged/';
+const DAMAGED_MAX = 1000;
 const MESSAGE_CHARS_MAX = 1000;
 
 const madeSchema = z.object({
@@ -41,7 +44,21 @@ const failureSchema = z.object({
 type Failure = z.output<typeof failureSchema>;
 type FailingKind = 'backup' | 'backup-drill';
 
-/** Stores the last backup, the last one that was restored successfully, and later failures of either. These records outlast those of jobs. */
+const damageSchema = z.object({ message: z.string() });
+
+/** Why backups cannot be restored, by their ids. */
+export type Damage = ReadonlyMap<string, string>;
+
+/** Adds the increments that build on a damaged backup. @param backups the oldest first */
+export function spreadDamage(found: Damage, backups: readonly BackupInfo[]): Damage {
+  const damage = new Map(found);
+  for (const { id, base } of backups)
+    if (base !== undefined && damage.has(base) && !damage.has(id))
+      damage.set(id, `${id} builds on ${base}, which is damaged`);
+  return damage;
+}
+
+/** Stores the last backup, the last one that was restored successfully, later failures of either, and damaged backups. These records outlast those of jobs. */
 export class BackupLedger {
   readonly #records: SystemRecords;
   readonly #readIdentity: () => Promise<string | undefined>;
@@ -75,6 +92,19 @@ export class BackupLedger {
       return failure !== undefined && failure.identity === (await this.#readIdentity()) ? failure : undefined;
     };
     return { backup: await read('backup'), 'backup-drill': await read('backup-drill') };
+  }
+
+  /** @param message undefined if the backup is sound */
+  async checked(backup: string, message: string | undefined): Promise<void> {
+    const json = message === undefined ? undefined : { message: message.slice(0, MESSAGE_CHARS_MAX) };
+    await this.#records.change({ checks: [], steps: [{ key: DAMAGED + backup, json }] });
+  }
+
+  async readDamage(): Promise<Damage> {
+    const records = await this.#records.list(DAMAGED, undefined, DAMAGED_MAX, { reverse: true });
+    return new Map(
+      records.map(({ key, json }) => [key.slice(DAMAGED.length), damageSchema.parse(json).message]),
+    );
   }
 
   async #succeeded(kind: FailingKind, key: string, json: object): Promise<void> {

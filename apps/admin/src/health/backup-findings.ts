@@ -11,12 +11,14 @@ export interface BackupState {
   readonly drillFailure?: string | undefined;
   /** Why no backup can be restored, although one was made. */
   readonly loss?: string | undefined;
+  /** What a check has found in the newest backup. */
+  readonly damage?: string | undefined;
   readonly logLagMs?: number | undefined;
   readonly stoppedSchedules: readonly { readonly name: string; readonly failure: string }[];
 }
 
 export function* findBackupProblems(state: BackupState): Iterable<Finding> {
-  const { backupFailure, drillFailure, loss, logLagMs = 0, stoppedSchedules } = state;
+  const { backupFailure, drillFailure, loss, damage, logLagMs = 0, stoppedSchedules } = state;
   const about = (reason?: string): Pick<Finding, 'level' | 'subjects'> => ({
     level: 'warning',
     subjects: [{ type: 'backups', name: 'Backups', reason }],
@@ -28,6 +30,15 @@ export function* findBackupProblems(state: BackupState): Iterable<Finding> {
       title: 'The backups of this cluster cannot be found',
       effect: 'Nothing can be restored.',
       advice: 'Check the place that HOLDFAST_BACKUP_TO names, or make a new backup.',
+    };
+  }
+  if (damage !== undefined) {
+    yield {
+      ...about(damage),
+      kind: 'backup-damaged',
+      title: 'The newest backup is damaged',
+      effect: 'It cannot be restored completely.',
+      advice: 'Make a full backup, and test it.',
     };
   }
   if (backupFailure !== undefined) {

@@ -1,5 +1,5 @@
 import { asError } from '@holdfast/io';
-import type { BackupLedger } from '../backups/backup-ledger.ts';
+import { type BackupLedger, type Damage, spreadDamage } from '../backups/backup-ledger.ts';
 import type { BackupLog } from '../backups/backup-log.ts';
 import type { Backups } from '../backups/backups.ts';
 import type { ScheduledJobs } from '../jobs/scheduled-jobs.ts';
@@ -8,8 +8,10 @@ import type { BackupState } from './backup-findings.ts';
 /** Listing a bucket is slow and costs money. While nothing is wrong or has changed, it is repeated after so many milliseconds. */
 const LISTING_INTERVAL_MS = 300_000;
 
+type Stored = Pick<BackupState, 'loss' | 'damage'>;
+
 interface Parts {
-  readonly ledger: Pick<BackupLedger, 'read' | 'readFailures'>;
+  readonly ledger: Pick<BackupLedger, 'read' | 'readFailures' | 'readDamage'>;
   /** Undefined if backups are off. */
   readonly backups: Pick<Backups, 'list'> | undefined;
   readonly log: Pick<BackupLog, 'lagMs'> | undefined;
@@ -24,7 +26,7 @@ export class BackupMonitor {
   #reading: Promise<void> | undefined;
   #readAtMs = Number.NEGATIVE_INFINITY;
   /** The last listing that has found a backup, and the records of the ledger at that time. */
-  #found: { readonly atMs: number; readonly records: string } | undefined;
+  #found: { readonly atMs: number; readonly records: string; readonly stored: Stored } | undefined;
 
   constructor(parts: Parts) {
     this.#parts = parts;
@@ -46,9 +48,10 @@ export class BackupMonitor {
 
   async #read(): Promise<void> {
     const { ledger, schedules } = this.#parts;
-    const [{ made }, failures, stoppedSchedules] = await Promise.all([
+    const [{ made }, failures, damage, stoppedSchedules] = await Promise.all([
       ledger.read(),
       ledger.readFailures(),
+      ledger.readDamage(),
       schedules.listStopped(),
     ]);
     const state = {
@@ -57,24 +60,33 @@ export class BackupMonitor {
       stoppedSchedules,
     };
     // A bucket that hangs must not hide the rest.
-    this.#state = { ...state, loss: this.#state?.loss };
-    this.#state = { ...state, loss: made && (await this.#findLoss(JSON.stringify([made, failures]))) };
+    this.#state = { ...this.#state, ...state };
+    const records = JSON.stringify([made, failures, [...damage]]);
+    const stored =
+      made === undefined && damage.size === 0 ? {} : await this.#inspect(records, damage, made?.backup);
+    this.#state = { ...state, damage: stored.damage, loss: made && stored.loss };
   }
 
-  async #findLoss(records: string): Promise<string | undefined> {
+  async #inspect(records: string, damage: Damage, made: string | undefined): Promise<Stored> {
     const { backups, monotonicMs } = this.#parts;
-    const isKnown =
-      this.#found?.records === records && monotonicMs() - this.#found.atMs < LISTING_INTERVAL_MS;
-    if (backups === undefined || isKnown) return undefined;
+    if (backups === undefined) return {};
+    if (this.#found?.records === records && monotonicMs() - this.#found.atMs < LISTING_INTERVAL_MS)
+      return this.#found.stored;
     this.#found = undefined;
     try {
       const listed = await backups.list();
-      if (!listed.backups.some(({ identity }) => identity === listed.identity))
-        return 'none is left in the configured place';
+      const newest = listed.backups.findLast(({ identity }) => identity === listed.identity);
+      if (newest === undefined) return { loss: 'none is left in the configured place' };
+      // A backup that lacks an object is not listed. Ids begin with the time.
+      const unlisted =
+        made !== undefined && made > newest.id
+          ? listed.damaged.find(({ message }) => message.includes(made))
+          : undefined;
+      const stored = { damage: unlisted?.message ?? spreadDamage(damage, listed.backups).get(newest.id) };
+      this.#found = { atMs: monotonicMs(), records, stored };
+      return stored;
     } catch (error) {
-      return asError(error).message;
+      return { loss: asError(error).message };
     }
-    this.#found = { atMs: monotonicMs(), records };
-    return undefined;
   }
 }

@@ -8,7 +8,7 @@ import { jobJson, type JobJson } from '../../jobs/http/job-schema.ts';
 import type { Jobs } from '../../jobs/jobs.ts';
 import { ACCESS_PROBLEMS } from '../../openapi/access-problems.ts';
 import { BACKUP_LEDGER, BACKUPS, JOBS } from '../../tokens.ts';
-import type { BackupLedger } from '../backup-ledger.ts';
+import { type BackupLedger, spreadDamage } from '../backup-ledger.ts';
 import type { Backups } from '../backups.ts';
 import {
   backupJson,
@@ -92,8 +92,11 @@ export class BackupController {
   }> {
     const [{ backups, identity, damaged, missingKeys }, { proven }, { 'backup-drill': drill }] =
       await Promise.all([this.backups.list(), this.ledger.read(), this.ledger.readFailures()]);
+    const damage = spreadDamage(await this.ledger.readDamage(), backups);
     return {
-      backups: backups.toReversed().map(backupJson),
+      backups: backups
+        .toReversed()
+        .map((backup) => ({ ...backupJson(backup), damage: damage.get(backup.id) })),
       identity,
       damaged: damaged.length === 0 ? undefined : damaged.map(({ message }) => message),
       missing_keys: missingKeys.length === 0 ? undefined : missingKeys.map(({ keyId }) => keyId),

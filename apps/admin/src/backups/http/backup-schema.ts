@@ -37,6 +37,7 @@ export const backupSchema = z.object({
   stored_bytes: z.int(),
   encrypted: z.boolean(),
   key_id: z.string().optional().describe('Of an encrypted backup: a fingerprint of its key.'),
+  damage: z.string().optional().describe('What a verification or a drill has found, until one succeeds.'),
 });
 export type BackupJson = z.output<typeof backupSchema>;
 

@@ -64,7 +64,7 @@ export function BackupsView() {
 }
 
 function BackupTable(list: BackupList) {
-  const { backups, damaged = [], last_proven: drill } = list;
+  const { backups, damaged = [], last_proven: drill, failed_drill: failed } = list;
   const shown = useSignal(BACKUPS_STEP);
   const hasSeveralClusters = new Set(backups.map(({ identity }) => identity)).size > 1;
   return (
@@ -84,13 +84,25 @@ function BackupTable(list: BackupList) {
           { title: 'Taken', cell: ({ id, created_at }) => <span title={id}>{dateTime(created_at)}</span> },
           {
             title: 'Kind',
-            cell: ({ id, base, encrypted, identity }) =>
-              [
-                base === undefined ? 'full' : 'incremental',
-                ...(encrypted ? ['encrypted'] : []),
-                ...(id === drill?.backup ? ['tested'] : []),
-                ...(hasSeveralClusters ? [`of cluster ${identity}`] : []),
-              ].join(', '),
+            cell: ({ id, base, encrypted, identity, damage }) => (
+              <span title={damage}>
+                {damage !== undefined && (
+                  <>
+                    <Icon name="critical" />{' '}
+                  </>
+                )}
+                {[
+                  base === undefined ? 'full' : 'incremental',
+                  ...(encrypted ? ['encrypted'] : []),
+                  ...(damage !== undefined
+                    ? ['damaged']
+                    : id === drill?.backup && failed === undefined
+                      ? ['tested']
+                      : []),
+                  ...(hasSeveralClusters ? [`of cluster ${identity}`] : []),
+                ].join(', ')}
+              </span>
+            ),
           },
           { title: 'Records', kind: 'number', cell: ({ rows }) => count(rows) },
           { title: 'Data', kind: 'number', cell: (backup) => bytes(backup.bytes) },

@@ -13,6 +13,8 @@ export type Backup = BackupJson;
 export interface BackupList {
   /** The newest first. */
   readonly backups: readonly Backup[];
+  /** That of this cluster. */
+  readonly identity?: string;
   /** Manifests that cannot be read, and why. */
   readonly damaged?: readonly string[];
   /** The last successful restore drill. */
@@ -32,7 +34,7 @@ export function useBackups(jobs: readonly Job[] = []): Resource<BackupList> {
   return useResource('v1/backups', { version, pollMs: POLL_MS });
 }
 
-/** One sentence about restore drills. It has a tick only if the last one has succeeded, and its backup still exists. */
+/** One sentence about restore drills. It has a tick only if the last one has succeeded, its backup still exists, and neither that nor the newest one is damaged. */
 export function DrillStatus(list: BackupList) {
   const [icon, text] = describeDrill(list);
   return (
@@ -44,6 +46,8 @@ export function DrillStatus(list: BackupList) {
 
 function describeDrill({
   backups,
+  identity,
+  damaged = [],
   last_proven: drill,
   failed_drill: failed,
 }: BackupList): readonly [IconName, string] {
@@ -54,13 +58,16 @@ function describeDrill({
     ];
   if (failed !== undefined)
     return ['critical', `The last restore drill failed ${ago(failed.failed_at)}: ${failed.message}`];
+  const damage = backups.find((one) => one.identity === identity)?.damage;
+  if (damage !== undefined) return ['critical', `The newest backup is damaged: ${damage}`];
   const advice = '“Test the latest backup” runs a restore drill.';
   if (drill === undefined) return ['warning', `No backup has been tested yet. ${advice}`];
   const when = `The last restore drill was at ${dateTime(drill.proven_at)}`;
-  if (!backups.some(({ id }) => id === drill.backup))
-    return ['warning', `${when}, but its backup is gone. ${advice}`];
+  const tested = backups.find(({ id }) => id === drill.backup);
+  if (tested === undefined || tested.damage !== undefined)
+    return ['warning', `${when}, but its backup is ${tested === undefined ? 'gone' : 'damaged'}. ${advice}`];
   return [
-    'healthy',
+    damaged.length === 0 ? 'healthy' : 'warning',
     `${when}. It restored a backup of ${bytes(drill.bytes)} in ${duration(drill.restore_seconds)}, and every row matched.`,
   ];
 }

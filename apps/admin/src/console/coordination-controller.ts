@@ -60,7 +60,11 @@ export class CoordinationController {
     const { queues: monitor, collector } = this.webConsole.options;
     if (this.handles === null || monitor === undefined) throw new HoldfastError('HF_UNSUPPORTED');
     const { caller } = this.handles.forRequest(request);
-    const { queues, isComplete } = monitor.survey;
+    const { queues, isComplete, failure } = monitor.survey;
+    if (queues.length === 0 && failure !== undefined)
+      throw new HoldfastError('HF_UNAVAILABLE', {
+        detail: `the queues cannot be measured: ${new HoldfastError(failure).message}`,
+      });
     const toLateness = ({ oldestAgeMs = 0 }: QueueFigures): number =>
       oldestAgeMs > collector.backlogWarningMs ? oldestAgeMs : 0;
     const matching = queues

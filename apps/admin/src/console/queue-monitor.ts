@@ -3,6 +3,7 @@ import type { KeyspaceInfo } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
 import { listNames, type QueueTotals, readQueueTotals } from '@holdfast/coordination';
 import { keyspaceId } from '@holdfast/io';
+import { type ErrorCode, HoldfastError } from '@holdfast/wire';
 import type { Subject } from '../health/verdict.ts';
 import type { QueueFigures, QueueRates } from './messages.ts';
 
@@ -40,6 +41,8 @@ export interface QueueSurvey {
   readonly troubled: readonly SurveyedProducer[];
   /** False during the first pass, and after one that has missed queues because of an error or of their number. */
   readonly isComplete: boolean;
+  /** Why the last pass has missed queues. Only a code, because a message can name a keyspace. */
+  readonly failure?: ErrorCode | undefined;
 }
 
 interface Measurement extends MeasuredQueue {
@@ -64,6 +67,7 @@ export class QueueMonitor {
   #passBeganAtMs = Number.NEGATIVE_INFINITY;
   #steppedAtMs = 0;
   #isComplete = false;
+  #failure: ErrorCode | undefined;
   #stepping: Promise<void> | undefined;
 
   constructor(client: DirectClient, monotonicMs: () => number) {
@@ -77,6 +81,7 @@ export class QueueMonitor {
       queues: [...this.#measurements.values()],
       troubled: this.#troubled,
       isComplete: this.#isComplete,
+      failure: this.#failure,
     };
   }
 
@@ -102,6 +107,7 @@ export class QueueMonitor {
   async #step({ intervalMs, producerLagMs }: PassOptions): Promise<void> {
     if (this.#isIdle) {
       this.#measurements.clear();
+      this.#failure = undefined;
       [this.#pass, this.#troubled, this.#isComplete] = [undefined, [], false];
     }
     this.#steppedAtMs = this.#monotonicMs();
@@ -115,6 +121,7 @@ export class QueueMonitor {
       this.#steppedAtMs = this.#monotonicMs();
       if (done !== true) continue;
       [this.#pass, this.#isComplete] = [undefined, value];
+      if (value || this.#measurements.size === QUEUES_MAX) this.#failure = undefined;
       break;
     }
   }
@@ -125,7 +132,7 @@ export class QueueMonitor {
 
   async *#runPass(producerLagMs: number | undefined): Pass {
     const seen = new Set<string>();
-    const keyspaces = await listCoordinatedKeyspaces(this.#client).catch(() => undefined);
+    const keyspaces = await listCoordinatedKeyspaces(this.#client).catch(this.#noteFailure);
     yield;
     let isComplete = keyspaces !== undefined;
     for (const keyspace of keyspaces ?? []) isComplete = (yield* this.#visit(keyspace, seen)) && isComplete;
@@ -176,7 +183,7 @@ export class QueueMonitor {
     do {
       if (seen.size === QUEUES_MAX) return false;
       const limit = Math.min(NAMES_MAX, QUEUES_MAX - seen.size);
-      const page = await listNames(this.#execute, { ...selection, after, limit }).catch(() => undefined);
+      const page = await listNames(this.#execute, { ...selection, after, limit }).catch(this.#noteFailure);
       yield;
       if (page === undefined) return false;
       for (const name of page.names) {
@@ -184,7 +191,8 @@ export class QueueMonitor {
         seen.add(id);
         try {
           this.#measurements.set(id, await this.#measure(keyspace, name, this.#measurements.get(id)));
-        } catch {
+        } catch (error) {
+          this.#noteFailure(error);
           // An outage leaves a gap instead of outdated figures.
           this.#measurements.delete(id);
           isComplete = false;
@@ -208,6 +216,10 @@ export class QueueMonitor {
     const rates = { enqueuedPerSecond: toRate('enqueued'), finishedPerSecond: toRate('finished') };
     return { keyspace, figures: { name, ...stats, ...rates }, totals, atMs };
   }
+
+  readonly #noteFailure = (error: unknown): undefined => {
+    this.#failure = error instanceof HoldfastError ? error.code : 'HF_UNAVAILABLE';
+  };
 
   readonly #execute: Parameters<typeof listNames>[0] = (operation) =>
     this.#client.execute({ ...operation, ...DEADLINE });

@@ -114,6 +114,11 @@ it('holders names who holds a lock and who waits for it, by default with host an
   );
 });
 
+it('holders points to an election of the same name', async () => {
+  await using _leading = await db.election('cli/same').campaign('me');
+  expect((await command(['holders', 'cli/same'], overHttp())).err).toContain('holdfast elect cli/same');
+});
+
 it('elect leads until it is interrupted, and shows the leader', FULL_SCALE_ONLY, async () => {
   const elect = (...args: readonly string[]): Promise<Ended> =>
     command(['elect', 'cli/leader', ...args], overTcp());

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 import type { Election, HoldOptions, Lock, LockState } from '@holdfast/client';
-import { formatField } from '@holdfast/io';
+import { formatField, quoteForShell } from '@holdfast/io';
 import { type Command, Option } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
 import { connectionOptions, type ConnectionOptions, openClient } from '../connection.ts';
@@ -59,8 +59,15 @@ export function addLockCommands(program: Command, output: Output): void {
       const { keyspace, election: isElection } = options;
       await using client = await openClient(options);
       const state = await client.coordination.inspectLock({ keyspace, name, isElection });
-      if (options.json === true) output.json(toJson(state));
-      else printHolders(state, output);
+      if (options.json === true) return output.json(toJson(state));
+      printHolders(state, output);
+      if (isElection === true || state.holders.length > 0) return;
+      const election = await client.coordination.inspectLock({ keyspace, name, isElection: true });
+      const named = `${keyspace === 'default' ? '' : `-k ${keyspace} `}${quoteForShell(name)}`;
+      if (election.holders.length > 0)
+        output.note(
+          `An election of this name has a leader: see "holdfast elect ${named}", or add --election.`,
+        );
     });
 
   holds(program.command('elect'))

@@ -45,7 +45,23 @@ export const timeQuery = computed(() =>
 type Change = Readonly<Record<string, string | undefined>>;
 
 /** The parameters whose change leaves an open row as it is. */
-const BESIDE_DRAFTS: ReadonlySet<string> = new Set(['last', 'from', 'to', 'prefix', 'where', 'sort', 'desc']);
+const BESIDE_DRAFTS: ReadonlySet<string> = new Set([
+  'last',
+  'from',
+  'to',
+  'prefix',
+  'where',
+  'sort',
+  'desc',
+  'page',
+]);
+
+/** Positions in a list, and the parameters whose change makes it another list. */
+const POSITIONS: Readonly<Record<string, readonly string[]>> = {
+  page: ['keyspace', 'prefix', 'where', 'sort', 'desc'],
+  cursor: ['keyspace', 'queue', 'state'],
+  message: ['keyspace', 'queue', 'state', 'cursor'],
+};
 
 function mayMoveTo(next: URLSearchParams): boolean {
   const current = parameters.peek();
@@ -60,6 +76,9 @@ export function navigate(change: Change, { replace = false } = {}): boolean {
     if (value === undefined) next.delete(name);
     else next.set(name, value);
   }
+  for (const [position, list] of Object.entries(POSITIONS))
+    if (!(position in change) && list.some((name) => next.get(name) !== parameters.value.get(name)))
+      next.delete(position);
   if (next.toString() === parameters.value.toString()) return true;
   if (!mayMoveTo(next)) return false;
   const address = `${location.pathname}?${next}`;

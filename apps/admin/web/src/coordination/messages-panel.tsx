@@ -93,14 +93,14 @@ export function MessagesPanel(props: QueueProps) {
 function QueueActions(props: QueueProps) {
   const { queue } = props;
   const text = `This permanently deletes all messages of the queue ${queue}, including dead letters and those in flight.`;
-  const isIncomplete = (result: unknown): boolean =>
-    !(result as { readonly is_complete: boolean }).is_complete;
+  const repeat = (result: unknown, sent: Action): Action | undefined =>
+    (result as { readonly is_complete: boolean }).is_complete ? undefined : sent;
   return (
     <>
       <ActionButton
         class="destroy"
         action={{ method: 'POST', path: `${queuePath(props)}:purge` }}
-        repeatsWhile={isIncomplete}
+        findNext={repeat}
         question={{ title: `Purge the queue ${queue}?`, text, action: 'Purge', typed: queue }}
       >
         Purge …
@@ -108,7 +108,7 @@ function QueueActions(props: QueueProps) {
       <ActionButton
         class="destroy"
         action={{ method: 'DELETE', path: queuePath(props) }}
-        repeatsWhile={isIncomplete}
+        findNext={repeat}
         onDone={() => filter('queue') === queue && navigate({ queue: undefined, state: undefined })}
         question={{
           title: `Delete the queue ${queue}?`,
@@ -124,11 +124,14 @@ function QueueActions(props: QueueProps) {
 }
 
 function MessageList({ state, ...props }: QueueProps & { readonly state: MessageState }) {
-  const cursor = useSignal<string | undefined>(undefined);
-  const query = toQuery({ state, limit: String(MESSAGES_MAX), cursor: cursor.value });
+  const cursor = filter('cursor');
+  const query = toQuery({ state, limit: String(MESSAGES_MAX), cursor });
   const page = useResource(`${queuePath(props)}:messages?${query}`, { read: readPage, pollMs: POLL_MS });
   /** It stays open when the message leaves the list. */
-  const opened = useSignal<Message | undefined>(undefined);
+  const opened = useRef<Message | undefined>(undefined);
+  const openedId = filter('message');
+  if (opened.current?.id !== openedId) opened.current = page.data?.messages.find(({ id }) => id === openedId);
+  const isMissing = openedId !== undefined && opened.current === undefined && page.data !== undefined;
   const problem = useSignal('');
   const report = (result: unknown): void => {
     const { ids, is_changed: isChanged = ids?.length === 1 } = result as {
@@ -137,14 +140,15 @@ function MessageList({ state, ...props }: QueueProps & { readonly state: Message
     };
     problem.value = isChanged ? '' : 'Nothing was done: the message has left this state meanwhile.';
   };
-  const isFirst = cursor.value === undefined;
+  const isFirst = cursor === undefined;
   const Actions = state === 'dead' ? DeadLetterActions : WaitingActions;
   const hasActions = state !== 'in_flight' && maySome('write', props.keyspace);
   return (
     <>
       <Problem text={problem.value} />
-      {opened.value !== undefined && (
-        <MessageDialog message={opened.value} onClose={() => (opened.value = undefined)} />
+      {isMissing && <Problem text={`The message ${openedId} has left this page.`} />}
+      {opened.current !== undefined && (
+        <MessageDialog message={opened.current} onClose={() => navigate({ message: undefined })} />
       )}
       <Loaded resource={page}>
         {({ messages, cursor: next }) => (
@@ -192,7 +196,7 @@ function MessageList({ state, ...props }: QueueProps & { readonly state: Message
                   kind: 'actions',
                   cell: (message) => (
                     <>
-                      <button type="button" onClick={() => (opened.value = message)}>
+                      <button type="button" onClick={() => navigate({ message: message.id })}>
                         Open
                       </button>
                       {hasActions && <Actions {...props} id={message.id} onDone={report} />}
@@ -203,10 +207,14 @@ function MessageList({ state, ...props }: QueueProps & { readonly state: Message
             />
             {(!isFirst || next !== undefined) && (
               <div class="buttons">
-                <button type="button" disabled={isFirst} onClick={() => (cursor.value = undefined)}>
+                <button type="button" disabled={isFirst} onClick={() => navigate({ cursor: undefined })}>
                   First messages
                 </button>
-                <button type="button" disabled={next === undefined} onClick={() => (cursor.value = next)}>
+                <button
+                  type="button"
+                  disabled={next === undefined}
+                  onClick={() => navigate({ cursor: next })}
+                >
                   Next messages
                 </button>
               </div>
@@ -293,6 +301,15 @@ function WaitingActions({ id, onDone, ...props }: MessageProps) {
   );
 }
 
+function toIds(json: unknown): readonly string[] {
+  return (json as { readonly ids: readonly string[] }).ids;
+}
+
+/** The dead letters that a request has named, and its response has not. */
+function listRest(result: unknown, { body }: Action): readonly string[] {
+  return toIds(body).filter((id) => !toIds(result).includes(id));
+}
+
 /** For the dead letters on display, so that none that arrives during the question is affected. */
 function PageActions({
   ids,
@@ -300,18 +317,21 @@ function PageActions({
   ...props
 }: QueueProps & { readonly ids: readonly string[]; readonly onDone: (problem: string) => void }) {
   const letters = quantity(ids.length, 'dead letter');
-  const report = (result: unknown): void => {
-    const { length } = (result as { readonly ids: readonly string[] }).ids;
-    onDone(
-      length === ids.length
-        ? ''
-        : `Done for ${length} of ${letters}. Repeat it for those that are still listed.`,
-    );
+  const report = (result: unknown, sent: Action): void => {
+    const { length } = listRest(result, sent);
+    const missed = length === 1 ? '1 was no longer a dead letter' : `${length} were no longer dead letters`;
+    onDone(length === 0 ? '' : `Done for ${ids.length - length} of ${letters}. ${missed}.`);
+  };
+  /** One request redrives only so many bytes. */
+  const continueWithRest = (result: unknown, sent: Action): Action | undefined => {
+    const rest = listRest(result, sent);
+    return rest.length > 0 && toIds(result).length > 0 ? { ...sent, body: { ids: rest } } : undefined;
   };
   return (
     <div class="buttons">
       <ActionButton
         action={post(props, 'redrive', { ids })}
+        findNext={continueWithRest}
         onDone={report}
         question={{
           title: `Redrive ${letters}?`,

@@ -1,8 +1,9 @@
 import type { PlanStep } from '@holdfast/client';
 import { useSignal } from '@preact/signals';
-import { useEffect } from 'preact/hooks';
+import { useEffect, useRef } from 'preact/hooks';
 import { describeError } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
+import { navigate, parameters } from '../app/address.ts';
 import { splitMembers } from '../parts/json-text.ts';
 import { fetchPage } from '../query/statements.ts';
 import { type ListedValue, listValues, readValues, staleKeys } from './gateway.ts';
@@ -57,32 +58,49 @@ export interface Rows {
 
 const FIRST: readonly Position[] = [{ cursor: undefined, offset: 0 }];
 
-/** The pages of a selection. They are read again after each change by this page. */
+function showPage(number: number, replace = false): void {
+  navigate({ page: number === 1 ? undefined : String(number) }, { replace });
+}
+
+/**
+ * The page of a selection that the address names. It is read again after each change by this page. The address has its number and
+ * not its cursor, which would show an old snapshot after a reload.
+ */
 export function useRows(selection: Selection): Rows {
   const name = JSON.stringify(selection);
-  const path = useSignal({ name, positions: FIRST });
-  if (path.peek().name !== name) path.value = { name, positions: FIRST };
-  const { positions } = path.value;
-  const { cursor, offset } = positions.at(-1) ?? FIRST[0];
-  const wanted = `${name} ${cursor} ${changes.value}`;
+  const number = Math.max(1, Math.floor(Number(parameters.value.get('page'))) || 1);
+  const known = useRef({ name, positions: FIRST });
+  if (known.current.name !== name) known.current = { name, positions: FIRST };
+  const wanted = `${name} ${number} ${changes.value}`;
   const loaded = useSignal<{ wanted?: string; page?: Page; offset?: number; problem?: string }>({});
   const explained = useSignal<{ name?: string; plan?: PlanStep | undefined }>({});
   useEffect(() => {
     const abort = new AbortController();
     const { signal } = abort;
+    const positions = known.current.positions.slice(0, number);
     const load = async (): Promise<void> => {
       try {
-        if (needsStatement(selection) && cursor === undefined) {
+        if (needsStatement(selection) && positions.length === 1) {
           const { plan } = await fetchPage(`EXPLAIN ${toStatement(selection)}`, { signal });
           explained.value = { name, plan };
         }
-        const page = await readPage(selection, cursor, signal);
-        if (!signal.aborted) loaded.value = { wanted, page, offset };
+        for (let reached = positions.length; ; reached++) {
+          const { cursor, offset } = positions[reached - 1];
+          const page = await readPage(selection, cursor, signal);
+          if (signal.aborted) return;
+          if (page.cursor !== undefined)
+            positions.push({ cursor: page.cursor, offset: offset + page.rows.length });
+          if (reached < number && page.cursor !== undefined) continue;
+          known.current = { name, positions };
+          loaded.value = { wanted, page, offset };
+          if (reached < number) showPage(reached, true);
+          return;
+        }
       } catch (error) {
         if (!signal.aborted) loaded.value = { wanted, problem: describeError(error) };
       }
     };
-    const timer = setTimeout(() => void load(), cursor === undefined ? PAUSE_MS : 0);
+    const timer = setTimeout(() => void load(), number === 1 ? PAUSE_MS : 0);
     return () => {
       clearTimeout(timer);
       abort.abort();
@@ -90,20 +108,16 @@ export function useRows(selection: Selection): Rows {
   }, [wanted]);
   const { page, problem } = loaded.value;
   const isLoading = loaded.value.wanted !== wanted;
-  const moveTo = (next: readonly Position[]) => (): void => void (path.value = { name, positions: next });
   return {
     rows: page?.rows,
     offset: loaded.value.offset ?? 0,
     isLoading,
     problem: isLoading ? undefined : problem,
     plan: explained.value.name === name ? explained.value.plan : undefined,
-    next:
-      isLoading || page?.cursor === undefined
-        ? undefined
-        : moveTo([...positions, { cursor: page.cursor, offset: offset + page.rows.length }]),
-    previous: positions.length > 1 ? moveTo(positions.slice(0, -1)) : undefined,
+    next: isLoading || page?.cursor === undefined ? undefined : () => showPage(number + 1),
+    previous: number > 1 ? () => showPage(number - 1) : undefined,
     refresh() {
-      moveTo(FIRST)();
+      showPage(1);
       changes.value++;
     },
   };

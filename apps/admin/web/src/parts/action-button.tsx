@@ -13,14 +13,14 @@ interface ActionButtonProps {
   readonly question?: Omit<Question, 'lines'>;
   /** Runs just before the request, and throws if that would no longer do what the user has confirmed. */
   readonly check?: () => Promise<void>;
-  /** For work that takes several requests: the same one is sent again while this holds for the JSON of its response. */
-  readonly repeatsWhile?: (result: unknown) => boolean;
+  /** For work that takes several requests: the next one, from the JSON of the last response. */
+  readonly findNext?: (result: unknown, sent: Action) => Action | undefined;
   readonly class?: string;
   /** The accessible name, for one of many buttons with the same text. */
   readonly label?: string;
   readonly disabled?: boolean;
-  /** Gets the JSON of the response. */
-  readonly onDone?: (result: unknown) => void;
+  /** Gets the JSON of the last response, and its request. */
+  readonly onDone?: (result: unknown, sent: Action) => void;
   readonly children: ComponentChildren;
 }
 
@@ -29,7 +29,7 @@ export function ActionButton({
   action,
   question,
   check,
-  repeatsWhile,
+  findNext,
   label,
   disabled,
   onDone,
@@ -44,13 +44,14 @@ export function ActionButton({
     isBusy.value = true;
     problem.value = '';
     try {
-      let result: unknown;
-      do {
+      for (let sent: Action | undefined = action; sent !== undefined;) {
         await checkKeyspace?.((name) => named.includes(name));
         await check?.();
-        result = await perform(action);
-      } while (repeatsWhile?.(result) === true);
-      onDone?.(result);
+        const result = await perform(sent);
+        const next: Action | undefined = findNext?.(result, sent);
+        if (next === undefined) onDone?.(result, sent);
+        sent = next;
+      }
     } catch (error) {
       // A change that was applied can remove this button with its error.
       if (error instanceof ActionError && mayHaveApplied(error.cause)) problem.showOnPage(error.message);

@@ -1,4 +1,4 @@
-import { renameSync, rmSync } from 'node:fs';
+import { globSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import type { Browser, Locator } from 'playwright-core';
@@ -193,6 +193,96 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       expect(await field('Expires after').inputValue()).toBe('soon1');
     });
 
+    it('takes no input while it is saving', async () => {
+      await edit('pending', { n: 1, price: 1 });
+      await field('n').fill('2');
+      const typed = Promise.withResolvers<void>();
+      await tab.page.route('**/v1/gateway/**', (route) => typed.promise.then(() => route.continue()));
+      await tab.page.keyboard.press('Enter');
+      await tab.page.keyboard.type('5');
+      expect(await tab.page.getByRole('button', { name: 'Saving …' }).isDisabled()).toBe(true);
+      typed.resolve();
+      await stored('pending').toEqual({ n: 2, price: 1 });
+    });
+
+    it('keeps input that is not valid yet in a row', async () => {
+      await edit('unfinished', { j: { x: 1 } });
+      await field('j').fill('{"x":1,"work');
+      for (const button of ['JSON', 'Close']) await tab.press(button);
+      await eventually(() => questions.length).toBe(1);
+      expect(await field('j').inputValue()).toBe('{"x":1,"work');
+    });
+
+    it('keeps input that is not valid yet in a cell', async () => {
+      await put('list', { j: [1, 2] });
+      await tab.open(`?view=data&keyspace=${keyspace}&prefix=list`);
+      await tab.page.getByRole('gridcell', { name: '[1,2]', exact: true }).dblclick();
+      await tab.fill({ j: '[1,2,3,' });
+      await tab.page.keyboard.press('Escape');
+      await eventually(() => questions.length).toBe(1);
+      expect(await field('j').inputValue()).toBe('[1,2,3,');
+    });
+
+    it('asks for an expiry before it stores a row that is gone', async () => {
+      const row = `keyspaces/${keyspace}/keys/session`;
+      await api('PUT', `${row}?ttl=1h`, { a: 1 });
+      await tab.open(`?view=data&keyspace=${keyspace}&key=session`);
+      await tab.press('Edit');
+      await field('a').fill('2');
+      await api('DELETE', row);
+      for (const button of ['Save', 'Replace it with mine']) await tab.press(button);
+      await expectInView(alert('there is no expiry to keep'));
+      await field('Expires after').fill('2h');
+      for (const button of ['Save', 'Replace it with mine']) await tab.press(button);
+      await tab.press('Edit');
+      expect(await api('GET', `keyspaces/${keyspace}/keys?prefix=session`)).toMatchObject({
+        rows: [{ value: { a: 2 }, expires_at: expect.any(String) }],
+      });
+    });
+
+    it('names the field of a bad expiry, and removes the refusal when the browser stops the next save', async () => {
+      await edit('stale', { a: 1 });
+      await field('Expires after').fill('soon');
+      await tab.press('Save');
+      await expectInView(alert('“Expires after” must be never, or a duration such as 15m of at most 3650d'));
+      await field('a').fill('1,5');
+      await tab.press('Save');
+      await eventually(() => alert('Expires after').count()).toBe(0);
+    });
+
+    it('shows both versions of a schema that two have changed', async () => {
+      const name = `${keyspace}-schemas`;
+      const path = `keyspaces/${name}/schema`;
+      await api('POST', 'keyspaces', { name });
+      await tab.open(`?view=keyspaces&keyspace=${name}`);
+      await tab.press('Add a schema');
+      await replaceText(tab.page.getByRole('textbox', { name: 'JSON Schema' }), '{"required":["mine"]}');
+      for (const [other, button] of [
+        ['first', 'Save'],
+        ['second', 'Replace it with mine'],
+      ]) {
+        await api('PUT', path, { required: [other] });
+        await tab.press(button);
+        await conflict().getByText(other).waitFor();
+      }
+      await tab.press('Replace it with mine');
+      await eventually(() => api('GET', path)).toMatchObject({ schema: { required: ['mine'] } });
+    });
+
+    it('returns to the page of a table after a reload, and to the first one for another prefix', async () => {
+      await using db = await connect(cluster.gatewayUrl, { token: cluster.rootKey });
+      await db.keyspace(keyspace).setMany(Array.from({ length: 201 }, (_, i) => [`paged/${i}`, {}]));
+      await tab.open(`?view=data&keyspace=${keyspace}&prefix=paged/`);
+      await tab.press('Next page');
+      await tab.seen('Rows 101–200');
+      await tab.page.reload();
+      await tab.seen('Rows 101–200');
+      await tab.press('Next page');
+      await tab.seen('Rows 201–201');
+      await field('Prefix of the keys').fill('paged');
+      await tab.seen('Rows 1–100');
+    });
+
     it('asks before a link or the back button discards a row', async () => {
       await put('draft', { a: 1 });
       await tab.open(`?view=data&keyspace=${keyspace}&prefix=draft`);
@@ -272,6 +362,21 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await field('email').fill('a@example.com');
       await tab.page.keyboard.press('Enter');
       await expectInView(alert('Not saved: email = "a@example.com". The row first already has this value'));
+    });
+
+    it('names the expression of a duplicate', async () => {
+      const name = `${keyspace}_mails`;
+      await api('POST', 'keyspaces', { name });
+      for (const mail of ['a', 'b']) await api('PUT', `keyspaces/${name}/keys/${mail}`, { mail });
+      await api('POST', 'query', { query: `CREATE UNIQUE INDEX folded ON ${name} (LOWER(mail))` });
+      await eventually(() => api('GET', `keyspaces/${name}/indexes/folded?settings`)).toMatchObject({
+        state: 'ready',
+      });
+      await tab.open(`?view=data&keyspace=${name}&key=b`);
+      await tab.press('Edit');
+      await field('mail').fill('A');
+      await tab.press('Save');
+      await expectInView(alert('mail) must be unique. The row a already has this value'));
     });
 
     it('names the limit that a field of a form exceeds', async () => {
@@ -371,6 +476,33 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await tab.page.reload();
       await expectInView(tab.page.getByText('The last restore drill failed'));
       expect(await tab.page.getByText('every row matched').count()).toBe(0);
+    });
+
+    it('shows no tick for a backup that is damaged, and keeps its mark after a newer one', async () => {
+      const listParts = () => globSync(join(cluster.directory, 'backups/parts/*'));
+      const older = new Set(listParts());
+      await runJob('backup');
+      const part = listParts().find((file) => !older.has(file)) ?? '';
+      await runJob('backup-drill');
+      await tab.navigate('Backups');
+      await tab.seen('every row matched');
+      const sound = readFileSync(part);
+      writeFileSync(part, sound.toReversed());
+      const health = () =>
+        eventually(async () => JSON.stringify(await cluster.call(cluster.adminUrl, 'GET', '/v1/health')));
+      await tab.press('Verify', tab.row('full, tested'));
+      await expectInView(tab.page.getByText('The newest backup is damaged'));
+      expect(await tab.page.getByText(/every row matched|, tested/).count()).toBe(0);
+      await health().toContain('backup-damaged');
+      await runJob('backup', { incremental: true });
+      await tab.row('incremental, damaged').waitFor();
+      await runJob('backup');
+      await health().not.toContain('backup-damaged');
+      await tab.seen('but its backup is damaged');
+      await tab.expectAccessible();
+      writeFileSync(part, sound);
+      await tab.press('Verify', tab.row('full, damaged'));
+      await tab.seen('every row matched');
     });
 
     it('tells a dry run from a restore, and shows what a rollback leaves to do', async () => {
@@ -556,6 +688,29 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       expect(await api('GET', queue)).toMatchObject({ waiting: verb === 'Redrive' ? 2 : 0, dead: 0 });
     });
 
+    it.each(['Redrive', 'Discard'])('says how many were no longer dead letters at a %s', async (verb) => {
+      const queue = `keyspaces/${keyspace}/queues/partial-${verb}`;
+      // Two of these exceed what one request redrives.
+      const body = 'x'.repeat(verb === 'Redrive' ? 40_000 : 1);
+      const ids: string[] = [];
+      for (let i = 0; i < 3; i++) {
+        await api('POST', `${queue}:enqueue`, { messages: [{ body, max_attempts: 1 }] });
+        const { messages } = await api<{ messages: { id: string; receipt: string }[] }>(
+          'POST',
+          `${queue}:receive`,
+          {},
+        );
+        await api('POST', `${queue}:retry`, { receipt: messages[0].receipt });
+        ids.push(messages[0].id);
+      }
+      await tab.open(`?view=queues&keyspace=${keyspace}&queue=partial-${verb}&state=dead`);
+      await tab.press(`${verb} all 3 …`);
+      await api('POST', `${queue}:discard`, { ids: [ids[0]] });
+      await tab.confirm(`${verb} 3 dead letters?`, verb);
+      await tab.seen(/^Done for 2 of 3 dead letters\. 1 was no longer a dead letter\.$/);
+      expect(await api('GET', queue)).toMatchObject({ dead: 0 });
+    });
+
     it('adds a dead letter to a list that was opened by its address, and shows all of it', async () => {
       const queue = `keyspaces/${keyspace}/queues/mails`;
       const body = { text: 'long '.repeat(100), last: 'the end' };
@@ -565,9 +720,25 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       const { messages } = await api<{ messages: { receipt: string }[] }>('POST', `${queue}:receive`, {});
       await api('POST', `${queue}:retry`, { receipt: messages[0].receipt, error: 'mailbox full' });
       await tab.press('Open', tab.row('mailbox full'));
+      await tab.page.reload();
       await tab.dialog.getByText('"the end"').waitFor();
       await expectInView(tab.dialog.getByText('Last error: mailbox full'));
       await tab.expectAccessible();
     });
+
+    if (keyspace === 'phone')
+      it('says why it lists no queues without a majority', async () => {
+        await api('POST', `keyspaces/${keyspace}/queues/measured:enqueue`, { messages: [{ body: 1 }] });
+        await tab.navigate('Queues');
+        await tab.row('measured').waitFor();
+        const stopped = cluster.nodes.slice(1);
+        for (const node of stopped) cluster.signal(node, 'SIGSTOP');
+        try {
+          await expectInView(alert('the queues cannot be measured'));
+        } finally {
+          for (const node of stopped) cluster.signal(node, 'SIGCONT');
+        }
+        await tab.row('measured').waitFor();
+      });
   });
 });

@@ -14,6 +14,7 @@ import { setMember } from '../parts/json-text.ts';
 import { useProblem } from '../parts/late-problems.tsx';
 import { Modal } from '../parts/modal.tsx';
 import { Problem } from '../parts/page.tsx';
+import { SaveButton } from '../parts/save-button.tsx';
 import { ConflictChoice, describeConflicts } from './conflict-choice.tsx';
 import { FieldInput } from './field-input.tsx';
 import { type Field, splitPointer } from './fields.ts';
@@ -56,8 +57,11 @@ export function CellEditor({ keyspace, cell, onClose }: CellEditorProps) {
     isClosed.current = true;
     onClose();
   };
-  const save = async (resolution?: Resolution): Promise<void> => {
+  const forgetRefusal = (): void => {
     [problem.value, violation.value, conflicts.value] = ['', undefined, []];
+  };
+  const save = async (resolution?: Resolution): Promise<void> => {
+    forgetRefusal();
     const text = `{${Array.from(members, ([name, value]) => `${JSON.stringify(name)}:${value}`).join()}}`;
     const before = { text, contentType: 'application/json' };
     const mine = {
@@ -99,6 +103,7 @@ export function CellEditor({ keyspace, cell, onClose }: CellEditorProps) {
       onClose={close}
     >
       <form
+        onInvalidCapture={forgetRefusal}
         onSubmit={(event) => {
           event.preventDefault();
           if (json.value === initial) close();
@@ -125,9 +130,7 @@ export function CellEditor({ keyspace, cell, onClose }: CellEditorProps) {
           <button type="button" disabled={isSent.value} onClick={close}>
             Cancel
           </button>
-          <button type="submit" class="primary">
-            Save
-          </button>
+          <SaveButton isSaving={isBusy.value} />
         </div>
       </form>
     </Modal>

@@ -11,11 +11,14 @@ export async function describeDuplicate(
 ): Promise<string | undefined> {
   const path = `${keyspacePath(keyspace)}/indexes/${encodeURIComponent(index)}?settings`;
   const found = await readJson<Index>(path).catch(() => undefined);
-  return found?.fields
-    .map(({ path: field }) => {
-      let value: string | undefined = json;
-      for (const name of field.split('.')) value = splitMembers(value ?? '')?.get(name);
-      return value === undefined ? field : `${field} = ${value}`;
-    })
-    .join(', ');
+  if (found === undefined) return undefined;
+  const values = found.fields.map(({ path: field }) => {
+    let value: string | undefined = json;
+    for (const name of field.split('.')) value = splitMembers(value ?? '')?.get(name);
+    return value === undefined ? undefined : `${field} = ${value}`;
+  });
+  // Only the server can evaluate an expression.
+  return values.includes(undefined)
+    ? `${found.fields.map((field) => field.path).join(', ')} must be unique`
+    : values.join(', ');
 }

@@ -25,7 +25,7 @@ export function DocumentForm({ fields, json, violation, onChange }: DocumentForm
           field={field}
           initial={members.get(field.name)}
           violation={violation}
-          onChange={(value) => onChange(setMember(json, field.name, value))}
+          onChange={(value, isValid) => isValid && onChange(setMember(json, field.name, value))}
         />
       ))}
     </div>

@@ -1,6 +1,7 @@
 import { useSignal } from '@preact/signals';
 import { useId, useLayoutEffect, useRef } from 'preact/hooks';
 import type { Violation } from '../api/request.ts';
+import { useDraft } from '../parts/drafts.ts';
 import { visibleText } from '../parts/format.ts';
 import { displayText } from '../parts/json-text.ts';
 import { type Field, type FieldType, findType, splitPointer } from './fields.ts';
@@ -26,8 +27,8 @@ interface FieldInputProps {
   /** Shown if it is within this field. */
   readonly violation: Violation | undefined;
   readonly autofocus?: boolean;
-  /** Called with valid JSON only. While the input has none, its form cannot be submitted. */
-  readonly onChange: (json: string | undefined) => void;
+  /** While the input is not valid, its form cannot be submitted. */
+  readonly onChange: (json: string | undefined, isValid: boolean) => void;
 }
 
 function toDraft(json: string | undefined): Draft {
@@ -60,8 +61,9 @@ export function FieldInput({ field, initial, violation, autofocus = false, onCha
   const typed = isEmpty ? (field.type ?? 'string') : kind;
   const change = (next: Draft): void => {
     draft.value = next;
-    if (isValid(next)) onChange(toJson(next));
+    onChange(toJson(next), isValid(next));
   };
+  useDraft(!isValid(draft.value));
   const place = violation && splitPointer(violation.pointer);
   const error = place?.name === field.name ? `${place.rest} ${violation?.message}`.trim() : undefined;
   const findControl = () => host.current?.querySelector<HTMLInputElement>('.control');

@@ -1,5 +1,6 @@
 import { describeError, RequestError } from '../api/request.ts';
 import { findValueKind, isStrong } from '../keyspaces/keyspaces.ts';
+import { formatDuration } from '../parts/form-values.ts';
 import { describeDuplicate } from './describe-duplicate.ts';
 import { readValues, staleKeys, type StoredValue, writeValue } from './gateway.ts';
 import type { KeyName } from './key-name.ts';
@@ -43,10 +44,16 @@ export async function saveEdit(edit: Edit, resolution?: Resolution): Promise<rea
     const stored = values.at(0);
     const { conflicts, merged } = mergeEdit(before, mine, stored && toVersion(stored), resolution);
     if (conflicts.length > 0 || merged === undefined) return conflicts;
-    // A deleted row has no expiry to keep.
-    const ttl = stored === undefined && mine.ttl === 'keep' ? '' : mine.ttl;
+    if (stored === undefined && mine.ttl === 'keep') {
+      // Only the editor of a whole row has a field for the expiry.
+      const advice =
+        edit.isApproximate === true
+          ? 'Use “Insert row” to store it again'
+          : 'Set “Expires after” to a duration or never';
+      throw notSaved(`the row is gone, so there is no expiry to keep. ${advice}.`);
+    }
     const ifRevision = hasConditions ? (stored?.revision ?? '0') : undefined;
-    if (await writeIfUnchanged(edit, { ...mine, ...merged, ttl, ifRevision })) return [];
+    if (await writeIfUnchanged(edit, { ...mine, ...merged, ifRevision })) return [];
   }
   throw notSaved('other writers keep changing this row. Save again.');
 }
@@ -58,6 +65,11 @@ async function writeIfUnchanged({ keyspace, key }: Edit, value: NewValue): Promi
   } catch (error) {
     if (!(error instanceof RequestError)) throw error;
     if (error.status === 412) return false;
+    const maxMs = /\bttl must be a duration.* (\d+) ms$/.exec(error.message)?.[1];
+    if (maxMs !== undefined)
+      throw notSaved(
+        `“Expires after” must be never, or a duration such as 15m of at most ${formatDuration(Number(maxMs))}.`,
+      );
     const fields = error.conflict && (await describeDuplicate(error.conflict, value.text));
     throw fields === undefined ? error : notSaved(`${fields}. ${error.message}`);
   }

@@ -25,6 +25,7 @@ import { useFreeze } from '../parts/freeze.ts';
 import { locatePointer, splitMembers } from '../parts/json-text.ts';
 import { useProblem } from '../parts/late-problems.tsx';
 import { Problem } from '../parts/page.tsx';
+import { SaveButton } from '../parts/save-button.tsx';
 import { Shell } from '../parts/shell.tsx';
 import { ConflictChoice, describeConflicts } from './conflict-choice.tsx';
 import { writeLines } from './data-lines.ts';
@@ -72,11 +73,11 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
   >(undefined);
   /** An earlier attempt may have been applied, and would then be the change that a later one finds. */
   const mayBeSaved = useRef(false);
-  const isSaving = useRef(false);
+  const isSaving = useSignal(false);
   const isCancelled = useRef(false);
   /** Until then, Cancel prevents the request. */
   const isSent = useSignal(false);
-  const freeze = useFreeze(isSent.value);
+  const freeze = useFreeze(isSaving.value);
   useDraft(input !== firstInput && !isSent.value);
   const form = useRef<HTMLFormElement>(null);
   const isJson = isJsonType(contentType.value);
@@ -109,8 +110,14 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
     ifRevision: isStrong(keyspace) ? (stored?.revision ?? '0') : undefined,
     context: stored?.context,
   });
+  const forgetRefusal = (): void => {
+    [problem.value, conflicting.value, refused.value] = ['', undefined, undefined];
+  };
+  /** The text lacks the input of a field until that is valid, so nothing may replace or save the fields before. */
+  const checkFields = (): boolean =>
+    form.current?.querySelector<HTMLInputElement>('.control:invalid')?.reportValidity() ?? true;
   const save = async (resolution?: Resolution): Promise<void> => {
-    [problem.value, conflicting.value] = ['', undefined];
+    forgetRefusal();
     if (table !== undefined) {
       const found = isValidJson(text.value)
         ? findItemKey(table.key, text.value)
@@ -149,15 +156,15 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
   };
   const submit = (resolution?: Resolution): void => {
     // A second request would fail because of the first one, and report the value as not saved.
-    if (isSaving.current) return;
-    isSaving.current = true;
-    void save(resolution).finally(() => (isSaving.current = false));
+    if (isSaving.value || !checkFields()) return;
+    isSaving.value = true;
+    void save(resolution).finally(() => (isSaving.value = false));
   };
   return (
     <form
       ref={form}
       class="editor"
-      {...freeze}
+      onInvalidCapture={forgetRefusal}
       aria-label={name === undefined ? 'New row' : 'Edit'}
       onSubmit={(event) => {
         event.preventDefault();
@@ -169,74 +176,77 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
         if (event.key === 'Enter' && (event.ctrlKey || event.metaKey)) event.currentTarget.requestSubmit();
       }}
     >
-      {name === undefined && table === undefined && (
-        <label>
-          Key
-          <input
-            required
-            autofocus
-            spellcheck={false}
-            value={key.value}
-            onInput={({ currentTarget }) => (key.value = currentTarget.value)}
-          />
-        </label>
-      )}
-      {isJson && (
-        <div class="segments" role="group" aria-label="Edit as">
-          {(['Fields', 'JSON'] as const).map((one) => (
-            <button
-              key={one}
-              type="button"
-              disabled={one === 'Fields' && !hasFields}
-              aria-pressed={mode.value === one}
-              onClick={() => (mode.value = one)}
-            >
-              {one}
-            </button>
-          ))}
-        </div>
-      )}
-      {mode.value === 'Fields' && hasFields ? (
-        <DocumentForm
-          fields={fields}
-          json={text.value}
-          violation={violation}
-          onChange={(next) => (text.value = next)}
-        />
-      ) : (
-        <CodeEditor
-          error={error}
-          label="Value"
-          language={isJson ? 'json' : 'text'}
-          autofocus={name !== undefined}
-          text={text.value}
-          onChange={(next) => (text.value = next)}
-          onSubmit={() => form.current?.requestSubmit()}
-        />
-      )}
-      <div class="pair">
-        <label>
-          Content type
-          <input
-            list="types"
-            value={contentType.value}
-            onInput={({ currentTarget }) => (contentType.value = currentTarget.value)}
-          />
-          <datalist id="types">
-            {TYPES.map((type) => (
-              <option key={type} value={type} />
+      <div class="editor" {...freeze}>
+        {name === undefined && table === undefined && (
+          <label>
+            Key
+            <input
+              required
+              autofocus
+              spellcheck={false}
+              value={key.value}
+              onInput={({ currentTarget }) => (key.value = currentTarget.value)}
+            />
+          </label>
+        )}
+        {isJson && (
+          <div class="segments" role="group" aria-label="Edit as">
+            {(['Fields', 'JSON'] as const).map((one) => (
+              <button
+                key={one}
+                type="button"
+                disabled={one === 'Fields' && !hasFields}
+                aria-pressed={mode.value === one}
+                onClick={() => checkFields() && (mode.value = one)}
+              >
+                {one}
+              </button>
             ))}
-          </datalist>
-        </label>
-        <label>
-          Expires after
-          <input
-            placeholder={defaultMs === undefined ? 'never' : `${formatDuration(defaultMs)} (default)`}
-            title="A duration such as 15m, never, or keep for the current expiry"
-            value={ttl.value}
-            onInput={({ currentTarget }) => (ttl.value = currentTarget.value)}
+          </div>
+        )}
+        {mode.value === 'Fields' && hasFields ? (
+          <DocumentForm
+            fields={fields}
+            json={text.value}
+            violation={violation}
+            onChange={(next) => (text.value = next)}
           />
-        </label>
+        ) : (
+          <CodeEditor
+            error={error}
+            label="Value"
+            language={isJson ? 'json' : 'text'}
+            autofocus={name !== undefined}
+            text={text.value}
+            onChange={(next) => (text.value = next)}
+            onSubmit={() => form.current?.requestSubmit()}
+          />
+        )}
+        <div class="pair">
+          <label>
+            Content type
+            <input
+              list="types"
+              value={contentType.value}
+              onBeforeInput={(event) => checkFields() || event.preventDefault()}
+              onInput={({ currentTarget }) => (contentType.value = currentTarget.value)}
+            />
+            <datalist id="types">
+              {TYPES.map((type) => (
+                <option key={type} value={type} />
+              ))}
+            </datalist>
+          </label>
+          <label>
+            Expires after
+            <input
+              placeholder={defaultMs === undefined ? 'never' : `${formatDuration(defaultMs)} (default)`}
+              title="A duration such as 15m, never, or keep for the current expiry"
+              value={ttl.value}
+              onInput={({ currentTarget }) => (ttl.value = currentTarget.value)}
+            />
+          </label>
+        </div>
       </div>
       {!isStrong(keyspace) && <p class="quiet-text">{describeLeaderlessWrite(keyspace, stored)}</p>}
       <Problem text={problem.value} />
@@ -244,9 +254,7 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
         <ConflictChoice conflicts={conflicting.value.conflicts} onResolve={submit} />
       )}
       <div class="buttons">
-        <button type="submit" class="primary">
-          Save
-        </button>
+        <SaveButton isSaving={isSaving.value} />
         <button
           type="button"
           disabled={isSent.value}
@@ -260,7 +268,7 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
         {isJson && mode.value === 'JSON' && (
           <button
             type="button"
-            disabled={!isValidJson(text.value)}
+            disabled={isSaving.value || !isValidJson(text.value)}
             onClick={() => (text.value = indentedJson(text.value))}
           >
             Format

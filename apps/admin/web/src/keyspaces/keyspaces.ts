@@ -82,11 +82,16 @@ async function readKeyspace(name: string): Promise<readonly Keyspace[]> {
 export type KeyspaceCheck = (isNamed: (name: string) => boolean) => Promise<void>;
 
 export class ReplacedError extends RequestError {
+  /** The message without its advice. */
+  readonly reason: string;
+
   constructor(name: string) {
+    const reason = `The keyspace ${name} has been created, deleted or replaced meanwhile.`;
     super(0, {
-      title: `The keyspace ${name} has been created, deleted or replaced meanwhile.`,
+      title: `${reason} Copy any input that you need, and reload the page to begin again.`,
       outcome: 'not_applied',
     });
+    this.reason = reason;
   }
 }
 

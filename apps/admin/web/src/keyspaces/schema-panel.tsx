@@ -4,6 +4,8 @@ import { gatewayUrl } from '../api/action.ts';
 import { describeChangeError, describeError, request } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
 import { may } from '../api/rights.ts';
+import { ConflictChoice } from '../data/conflict-choice.tsx';
+import type { Conflict, Resolution } from '../data/merge-edit.ts';
 import { indentedJson } from '../data/value-forms.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
 import { ActionButton } from '../parts/action-button.tsx';
@@ -13,6 +15,7 @@ import { Icon } from '../parts/icon.tsx';
 import { useProblem } from '../parts/late-problems.tsx';
 import { Modal } from '../parts/modal.tsx';
 import { Facts, Loaded, Panel, Problem } from '../parts/page.tsx';
+import { SaveButton } from '../parts/save-button.tsx';
 import { curlLine } from '../parts/shell-lines.ts';
 import { Shell } from '../parts/shell.tsx';
 import { rememberKeyspaces } from './keyspaces.ts';
@@ -115,33 +118,43 @@ function SchemaEditor({ keyspace, before, onClose }: SchemaEditorProps) {
     undefined,
   );
   const problem = useProblem(`The schema of ${keyspace}`, text.value);
-  const isBusy = useSignal(false);
-  const freeze = useFreeze(isBusy.value);
+  const conflicts = useSignal<readonly Conflict[]>([]);
+  const running = useSignal<'check' | 'save' | undefined>(undefined);
+  const isBusy = running.value !== undefined;
+  const freeze = useFreeze(isBusy);
   const checkKeyspace = useMemo(() => rememberKeyspaces(keyspace), []);
   const put = { method: 'PUT', headers: { 'Content-Type': 'application/json' }, body: text.value } as const;
-  const run = (work: () => Promise<void>) => (): void => {
-    if (isBusy.value) return;
-    [isBusy.value, problem.value] = [true, ''];
+  const run = (kind: 'check' | 'save', work: () => Promise<void>): void => {
+    if (running.value !== undefined) return;
+    [running.value, problem.value, conflicts.value] = [kind, '', []];
     void work()
       .catch((error: unknown) => (problem.value = describeError(error)))
-      .finally(() => (isBusy.value = false));
+      .finally(() => (running.value = undefined));
   };
-  const check = run(async () => {
-    const response = await request(`${schemaPath(keyspace)}?dry_run=true`, { ...put, isRead: true });
-    checked.value = { ...((await response.json()) as CheckedRows), text: put.body };
-  });
-  const save = run(async () => {
-    await checkKeyspace((name) => name === keyspace);
-    if ((await readSchema(keyspace))?.text !== before?.text)
-      throw new Error('Not saved: the schema has changed since you opened it.');
-    try {
-      await request(schemaPath(keyspace), put);
-      onClose();
-    } catch (error) {
-      problem.value = describeChangeError(error);
-    }
-    changes.value++;
-  });
+  const check = (): void =>
+    run('check', async () => {
+      const response = await request(`${schemaPath(keyspace)}?dry_run=true`, { ...put, isRead: true });
+      checked.value = { ...((await response.json()) as CheckedRows), text: put.body };
+    });
+  const save = (resolution?: Resolution): void =>
+    run('save', async () => {
+      if (resolution?.keeps === 'stored') return onClose();
+      await checkKeyspace((name) => name === keyspace);
+      const current = (await readSchema(keyspace))?.text;
+      const stored = current === undefined ? undefined : indentedJson(current);
+      if (resolution === undefined ? current !== before?.text : stored !== resolution.conflicts[0].stored) {
+        conflicts.value = [{ field: undefined, mine: put.body, stored }];
+        changes.value++;
+        throw new Error('Not saved: the schema has changed since you opened it.');
+      }
+      try {
+        await request(schemaPath(keyspace), put);
+        onClose();
+      } catch (error) {
+        problem.value = describeChangeError(error);
+      }
+      changes.value++;
+    });
   const result = checked.value?.text === text.value ? checked.value : undefined;
   return (
     <Modal title={`Schema of ${keyspace}`} isWide isUnsaved={text.value !== initial} onClose={onClose}>
@@ -155,8 +168,8 @@ function SchemaEditor({ keyspace, before, onClose }: SchemaEditorProps) {
           language="json"
           autofocus
           text={text.value}
-          onChange={(next) => (text.value = next)}
-          onSubmit={save}
+          onChange={(next) => ([text.value, conflicts.value] = [next, []])}
+          onSubmit={() => save()}
         />
       </div>
       {result !== undefined && (
@@ -169,6 +182,7 @@ function SchemaEditor({ keyspace, before, onClose }: SchemaEditorProps) {
         </>
       )}
       <Problem text={problem.value} />
+      <ConflictChoice conflicts={conflicts.value} onResolve={save} />
       <Shell
         curl={curlLine(gatewayUrl(), {
           ...put,
@@ -176,15 +190,13 @@ function SchemaEditor({ keyspace, before, onClose }: SchemaEditorProps) {
         })}
       />
       <div class="buttons">
-        <button type="button" disabled={isBusy.value} onClick={onClose}>
+        <button type="button" disabled={isBusy} onClick={onClose}>
           Cancel
         </button>
-        <button type="button" disabled={isBusy.value} onClick={check}>
+        <button type="button" disabled={isBusy} onClick={check}>
           Check rows
         </button>
-        <button type="button" class="primary" disabled={isBusy.value} onClick={save}>
-          Save
-        </button>
+        <SaveButton isSaving={running.value === 'save'} disabled={isBusy} onClick={() => save()} />
       </div>
     </Modal>
   );

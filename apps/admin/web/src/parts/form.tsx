@@ -122,6 +122,7 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
     <Modal title={title} isUnsaved={isChanged.value && !isSent.value} onClose={close}>
       <form
         ref={form}
+        onInvalidCapture={() => (problem.value = '')}
         onInput={() => {
           isChanged.value = true;
           read();

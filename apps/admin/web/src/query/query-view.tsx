@@ -132,7 +132,7 @@ async function continueChange(shown: Result, stopped: AbortSignal): Promise<void
   } catch (error) {
     if (!(error instanceof ReplacedError)) throw error;
     result.value = undefined;
-    throw new Error(`${error.message} The statement cannot be continued`, { cause: error });
+    throw new Error(`${error.reason} The statement cannot be continued`, { cause: error });
   }
   return finishChange(shown, stopped);
 }

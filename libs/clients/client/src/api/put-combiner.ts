@@ -11,8 +11,11 @@ import type {
 import { type HoldfastError, OpKind } from '@holdfast/wire';
 import { divideBySize } from '../base/request-size.ts';
 
-/** Fewer puts gain little from a transaction, which takes a second round if they are in several ranges. */
-const COMBINED_PUTS_MIN = 64;
+/**
+ * Fewer puts gain little from a transaction, which takes a second round if they are in several ranges. This many rows of 1 KB fit into
+ * the smallest window, so a busy cluster does not get single puts, which cost it more.
+ */
+const COMBINED_PUTS_MIN = 32;
 
 type PlainPut = PutOperation & RequestedStep;
 

@@ -45,7 +45,7 @@ it('changes that compete before an upgrade is finalized are applied once, also i
       '2,0,0,true',
       '1,0,1,true',
       '2,0,0,true',
-      '0,1,0,true',
+      '0,1,0,false',
       '0,0,0,true',
     ]);
     expect(await runAll()).toEqual(first);

@@ -8,7 +8,7 @@ import { runCommand } from './run-command.ts';
 
 // Compilation takes half of the time of a short command. The commands are imported below.
 enableCompileCache();
-// As in the servers: the rows of an import survive a collection, but do not belong in the old generation.
+// The rows of an import survive a collection, but do not belong in the old generation.
 if (process.argv[2] === 'import') setFlagsFromString('--no-allocation-site-pretenuring');
 
 /** Commands that only print what they read, so that a reader can stop them, as in `holdfast scan | head`. */

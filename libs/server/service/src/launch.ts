@@ -1,6 +1,5 @@
 import { enableCompileCache } from 'node:module';
 import { isatty } from 'node:tty';
-import { setFlagsFromString } from 'node:v8';
 
 /** A process that ends by a signal has this code plus the number of the signal. */
 const BY_SIGNAL = 128;
@@ -19,9 +18,6 @@ export async function launch(load: () => Promise<unknown>): Promise<void> {
   process.on('SIGTERM', end);
   // A request to reload the settings, which are not read yet: see `reloadBySignal`.
   if (!isatty(1)) process.on('SIGHUP', () => undefined);
-  // The objects of a large batch survive a collection, so V8 would create all their successors in the old generation, and keep
-  // whatever they refer to until a full collection. Without that, a data node promotes a fifth as much during an import.
-  setFlagsFromString('--no-allocation-site-pretenuring');
   enableCompileCache();
   await load();
 }

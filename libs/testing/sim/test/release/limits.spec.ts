@@ -79,8 +79,8 @@ it('a range whose indexes do not fit into a log entry is not merged', async () =
     limitOf('query/ INDEX_CONDITION_CHARS_MAX'),
   );
   await world.run(async (db) => {
-    // Each definition has more than 20 KiB.
-    const count = Math.ceil(limitOf('store/ MERGED_INDEX_BYTES_MAX') / 20_480);
+    // Each definition has more than 20 KiB, and `MERGED_INDEX_BYTES_MAX` is 4 MiB.
+    const count = Math.ceil(4096 / 20);
     for (let i = 0; i < count; i++) {
       if (i % 32 === 0) await db.keyspaces.create(`k${i / 32}`);
       if (i === 0) await db.cluster.split('k0', 'a');

@@ -4,6 +4,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type AdminOptions, openAdmin } from './admin-connection.ts';
 import { ClusterError, EXIT } from './cluster-error.ts';
 import type { HttpConnection } from './http-connection.ts';
+import { catchInterruption } from './interruption.ts';
 import type { Output } from './output.ts';
 import { Progress } from './progress.ts';
 
@@ -32,14 +33,9 @@ export async function runJob<T>(
   output: Output,
 ): Promise<T> {
   await using admin = await openAdmin(options);
-  const abort = new AbortController();
-  const interrupt = (): void => abort.abort();
-  process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
-  try {
-    return (await awaitJob(admin, await startJob(admin, kind, parameters), output, abort.signal)).result as T;
-  } finally {
-    process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
-  }
+  using interruption = catchInterruption();
+  const job = await startJob(admin, kind, parameters);
+  return (await awaitJob(admin, job, output, interruption.signal)).result as T;
 }
 
 export async function startJob(admin: HttpConnection, kind: string, parameters: object): Promise<Job> {

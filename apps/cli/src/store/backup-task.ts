@@ -4,6 +4,7 @@ import type { BackupWorld, Json, Progress as TaskProgress, TaskOptions } from '@
 import { HoldfastError } from '@holdfast/client';
 import type { Command } from 'commander';
 import { auditOrigin } from '../connection.ts';
+import { catchInterruption } from '../interruption.ts';
 import type { Output } from '../output.ts';
 import { Progress } from '../progress.ts';
 import { type BackupOptions, withBackups } from './backup-place.ts';
@@ -48,9 +49,9 @@ export function runTask<T>(
     // A backup reads all data without changing a record. A restore is recorded once its backup is chosen.
     if (what === 'backup') await recordTask(world, { action: 'backup.create' });
     const saved = new SavedCheckpoint(world, what, flags.to ?? flags.keyspace);
-    const abort = new AbortController();
-    const { signal } = abort;
-    const interrupt = (): void => abort.abort();
+    // A task that ends in order releases its lock.
+    using interruption = catchInterruption();
+    const { signal } = interruption;
     const onWarning = warnings(output);
     // The sections of a backup report concurrently, and an older checkpoint must not replace a newer one.
     let saving = Promise.resolve();
@@ -63,8 +64,6 @@ export function runTask<T>(
     };
     const onCheckpoint = (reached: Json): Promise<void> =>
       (saving = saving.then(() => saved.write(reached, signal)).catch(onFailure));
-    // A task that ends in order releases its lock.
-    process.once('SIGINT', interrupt).once('SIGTERM', interrupt);
     try {
       const checkpoint = flags.resume === true ? await saved.read(signal) : undefined;
       using progress = new Progress(output, what, 0, 'rows');
@@ -78,8 +77,6 @@ export function runTask<T>(
       if (saved.isStored && !['HF_CONFLICT', 'HF_BAD_REQUEST', 'HF_BATCH_TOO_LARGE'].includes(code ?? ''))
         output.note(`the ${what} can go on with --resume`);
       throw error;
-    } finally {
-      process.off('SIGINT', interrupt).off('SIGTERM', interrupt);
     }
   });
 }

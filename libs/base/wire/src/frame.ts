@@ -35,7 +35,7 @@ export const FrameType = {
   dataResponse: 17,
   rangeMapRequest: 18,
   rangeMap: 19,
-  /** The payload is opaque here: see docs/formats/gossip.md. */
+  /** This type and the next three are reserved. */
   transactionRequest: 20,
   transactionResponse: 21,
   adminRequest: 25,

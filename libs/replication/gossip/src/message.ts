@@ -35,7 +35,7 @@ const CLAIM_BYTES = 19;
 const KINDS: ReadonlySet<number> = new Set(Object.values(MessageKind));
 
 /**
- * Little-endian, see docs/formats/gossip.md:
+ * The payload of a `gossip` frame, little-endian:
  *
  *     u8 format = 1 | u8 kind | u32 sequence | u32 subject | u16 claims
  *     claim: u32 node | u64 incarnation | u8 verdict | u32 accuser | u16 facts + 1, 0 = none | facts

@@ -23,15 +23,17 @@ function parseCell(text: string): Cell {
 }
 
 const PAGE = join(import.meta.dirname, '..', '..', '..', 'docs', 'reference', 'client-features.md');
-const rows = [...readFileSync(PAGE, 'utf8').matchAll(/^\| (.+?) \| (.+?) \| (.+?) \|$/gm)]
-  .slice(2)
-  .map(([, feature, typeScript, python]) => ({
-    feature,
-    typeScript: parseCell(typeScript),
-    python: parseCell(python),
-  }));
 const toSnakeCase = (name: string): string =>
   name.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`);
+const toPythonName = (name: string): string => name.replace(/\..*/, toSnakeCase);
+
+/** A row without a cell for Python has the same members in both clients. */
+const rows = [...readFileSync(PAGE, 'utf8').matchAll(/^\| (?!feature |---)(.+) \|$/gm)].map(([, row]) => {
+  const [feature, ...cells] = row.split(' | ');
+  const [typeScript, python = { names: typeScript.names.map(toPythonName), hasRemark: false }] =
+    cells.map(parseCell);
+  return { feature, typeScript, python };
+});
 const skipReason = pythonSkipReason();
 
 describe('the table of features', skipIf(skipReason !== undefined, skipReason ?? ''), () => {

@@ -1,18 +1,19 @@
 import { globSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { runInNewContext } from 'node:vm';
+import { isUnlisted } from './unlisted-limits.ts';
 
 const HEAD = `# Limits
 
-This page is generated from the constants in the source by \`UPDATE=1 npx vitest run tests/unit/tools/limits-page.spec.ts\`.
+<!-- Generated from the constants in the source by: UPDATE=1 npx vitest run tests/unit/tools/limits-page.spec.ts -->
 
-A request beyond a limit fails with a status of 4xx and changes nothing, and its error names the limit. The limits of a page are different: the response then ends early and has a cursor. None of these limits can be raised. Keyspaces can lower the sizes of [keys and values](guide/keyspaces.md), tokens can have [rate limits](guide/auth.md), and [settings.md](settings.md) has the limits that depend on the machine.
+A request that exceeds a limit fails with a 4xx status and changes nothing, and its error names the limit. A page that reaches a limit ends early instead, and has a cursor.
+
+None of these limits can be raised. A keyspace can lower the sizes of [keys and values](guide/keyspaces.md), and a token can have [rate limits](guide/auth.md). Limits that depend on the machine are [settings](settings.md).
 `;
 
 /** Each limit belongs to the first section whose pattern matches its file. */
 const SECTIONS: readonly (readonly [title: string, files: RegExp])[] = [
-  ['Deno KV', /^(apps\/gateway\/src\/deno-kv|libs\/features\/deno-kv)\//],
-  ['DynamoDB', /^libs\/features\/dynamodb\//],
   [
     'Keys, values, batches and transactions',
     /^libs\/base\/(wire\/src\/(limits|seen-rows|seen-matches|number-types)|json\/)/,
@@ -26,18 +27,18 @@ const SECTIONS: readonly (readonly [title: string, files: RegExp])[] = [
   ['Migrations', /^libs\/features\/migrate\//],
   ['Leases, locks, queues and rate limits', /^libs\/services\/coordination\//],
   ['Webhooks', /^libs\/features\/webhooks\//],
+  ['DynamoDB', /^libs\/features\/dynamodb\//],
+  ['Deno KV', /^(apps\/gateway\/src\/deno-kv|libs\/features\/deno-kv)\//],
   ['Leaderless keyspaces', /^libs\/(replication\/leaderless|store\/src\/serve\/leaderless)\//],
   ['HTTP', /^(apps\/gateway|libs\/server\/(http|service))\//],
   ['Tokens', /^libs\/server\/access\//],
   ['Audit log', /^libs\/services\/audit\//],
   ['Jobs and backups', /^(apps\/admin|libs\/features\/backup)\//],
-  ['Client library, adapters and command line', /^(libs\/(clients|features\/import)|apps\/cli)\//],
+  ['Client library and imports', /^(libs\/(clients|features\/import)|apps\/cli)\//],
   ['Inside the cluster', /^libs\/(store|replication|storage\/encryption)\//],
 ];
 /** Most bounds in these files are details of their work, so they are listed only if an error message has them. */
 const INTERNAL = /^(libs\/(store|replication\/gossip|clients\/client)|apps\/cli)\//;
-/** The order on the page, where it differs from the order of matching. */
-const DENO_KV_POSITION = 8;
 
 const CONSTANT =
   /^(?:\/\*\*((?:(?!\*\/)[^])*)\*\/\n)?(export )?const ([A-Z][A-Z\d_]*)(?:: number)? =\s([^;{['`]+);/gm;
@@ -46,6 +47,7 @@ interface Constant {
   readonly file: string;
   readonly name: string;
   readonly expression: string;
+  /** The first paragraph of its docstring. Later ones are for contributors. */
   readonly description: string;
   /** It bounds something, and other files or error messages refer to it. */
   readonly isLimit: boolean;
@@ -66,11 +68,12 @@ function readConstants(root: string): readonly Constant[] {
       name,
       expression,
       description: comment
-        .replaceAll(/^\s*\* ?/gm, '')
+        .replaceAll(/^ *\* ?/gm, '')
+        .split('\n\n')[0]
         .replaceAll(/\{@link (\S+)\}/g, '`$1`')
         .replaceAll(/\s+/g, ' ')
         .trim(),
-      isLimit: name.endsWith('_MAX') && isUsed(name, exported !== undefined),
+      isLimit: name.endsWith('_MAX') && isUsed(name, exported !== undefined) && !isUnlisted(file, name),
     }));
   });
 }
@@ -98,6 +101,7 @@ function formatValue(name: string, value: number): string {
     : /(^|_)MS_/.test(name)
       ? [
           [86_400_000, 'days'],
+          [3_600_000, 'h'],
           [60_000, 'min'],
           [1000, 's'],
           [1, 'ms'],
@@ -107,21 +111,25 @@ function formatValue(name: string, value: number): string {
   return `${(value / size).toLocaleString('en-US')} ${value === size && unit === 'days' ? 'day' : unit}`.trim();
 }
 
-/** `docs/limits.md`: the limits that users can meet, with the docstring of its constant. */
+/** The column of the value has the unit, so the description does not repeat it. */
+function formatDescription({ description }: Constant): string {
+  return description.replace(/, in (bytes|milliseconds)(: [^.]*)?\./, '.').replaceAll('|', String.raw`\|`);
+}
+
+/** `docs/limits.md`: the limits that users can meet, each with the docstring of its constant. */
 export function limitsPage(root: string): string {
   const all = readConstants(root);
   const sections = Map.groupBy(
     all.filter(({ isLimit }) => isLimit),
     ({ file }) => SECTIONS.find(([, files]) => files.test(file))?.[0],
   );
-  const [denoKv, ...titles] = SECTIONS.map(([title]) => title);
-  const tables = titles.toSpliced(DENO_KV_POSITION, 0, denoKv).flatMap((title) => [
+  const tables = SECTIONS.flatMap(([title]) => [
     `## ${title}\n`,
     '| limit | value | description |',
     '| --- | --- | --- |',
     ...(sections.get(title) ?? []).map((limit) => {
       const value = formatValue(limit.name, evaluate(limit, all));
-      return `| [\`${limit.name}\`](../${limit.file}) | ${value} | ${limit.description.replaceAll('|', String.raw`\|`)} |`;
+      return `| [\`${limit.name}\`](../${limit.file}) | ${value} | ${formatDescription(limit)} |`;
     }),
     '',
   ]);

@@ -7,7 +7,7 @@ import { settingsSchema as gateway } from '../../apps/gateway/src/settings.ts';
 
 const HEAD = `# Settings
 
-Generated from the schemas in \`apps/*/src/settings.ts\` by \`UPDATE=1 npx vitest run tests/unit/tools/settings-page.spec.ts\`.
+<!-- Generated from the schemas of the apps by: UPDATE=1 npx vitest run tests/unit/tools/settings-page.spec.ts -->
 
 Each process reads a setting from the first of these sources:
 
@@ -20,7 +20,7 @@ A process reads the files of certificates, tokens, the root key and the grants o
 
 A process with invalid settings lists all of them and exits. \`npm start\` has [its own variables](getting-started.md#settings-of-npm-start) and sets these for its processes.
 
-Without \`npm start\`, use the same heap options ([ADR 0064](adr/0064-bundles-and-packages.md) has the measurements). Do not add \`--max-semi-space-size\`, which would also enlarge the heaps of the background threads of a data node.
+If you run a server with \`node\` yourself, pass the following heap options ([ADR 0064](adr/0064-bundles-and-packages.md)). Do not add \`--max-semi-space-size\`, which would also enlarge the heaps of the background threads of a data node.
 
 \`\`\`
 node --expose-gc --initial-old-space-size=512 apps/gateway/dist/main.js
@@ -45,16 +45,33 @@ export const SETTING_SECTIONS: readonly Section[] = [
   { title: 'Admin', schema: admin },
 ];
 
-/** `docs/settings.md`: every setting of every app, as its schema has it. */
+/** `docs/settings.md`: every setting of every app, as its schema has it. One that several apps share is listed once. */
 export function settingsPage(): string {
-  return [HEAD, ...SETTING_SECTIONS.flatMap(section)].join('\n');
+  const [ofGateway, ofNode, ofAdmin] = [gateway, dataNode, admin].map((schema) => new Set(toRows(schema)));
+  const ofBoth = ofGateway.intersection(ofAdmin);
+  const ofAll = ofBoth.intersection(ofNode);
+  return [
+    HEAD,
+    ...section('All processes', [...ofAll]),
+    ...section('Gateway and admin', [...ofBoth.difference(ofAll)]),
+    ...SETTING_SECTIONS.flatMap(({ title, schema, introduction }) => {
+      const shared = schema === gateway || schema === admin ? ofBoth : ofAll;
+      return section(title, [...new Set(toRows(schema)).difference(shared)], introduction);
+    }),
+  ].join('\n');
 }
 
-function section({ title, schema: { shape }, introduction = [] }: Section): string[] {
-  const rows = Object.entries(shape).map(
-    ([key, field]) =>
-      `| \`${variableName(key)}\` | ${formatDefault(field as z.ZodType)} | ${(field as z.ZodType).description ?? ''} |`,
-  );
+function toRows({ shape }: z.ZodObject): string[] {
+  return Object.entries(shape).map(([key, field]) => {
+    const name = variableName(key);
+    const description = (field as z.ZodType).description ?? '';
+    const fileHint = new RegExp(` (Read it from a file|Usually set) with ${name}_FILE\\.`);
+    const names = fileHint.test(description) ? `\`${name}\`, \`${name}_FILE\`` : `\`${name}\``;
+    return `| ${names} | ${formatDefault(field as z.ZodType)} | ${description.replace(fileHint, '')} |`;
+  });
+}
+
+function section(title: string, rows: readonly string[], introduction: readonly string[] = []): string[] {
   return [
     `## ${title}`,
     '',

@@ -5,7 +5,11 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 
 /** Requests per second of a principal at one admin process, unless its token or the settings have another limit. */
 export const ADMIN_REQUESTS_PER_SECOND_MAX = 100;
-/** Requests in progress in one admin process, each of which can buffer a body. One principal gets at most half of them. */
+/**
+ * Requests in progress in one admin process. One principal gets at most half of them.
+ *
+ * Each can buffer a body.
+ */
 export const ADMIN_OPEN_REQUESTS_MAX = 256;
 /** Interval between checks of the token of a request in progress, in milliseconds. */
 const TOKEN_CHECK_MS = 1000;

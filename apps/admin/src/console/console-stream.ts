@@ -7,7 +7,7 @@ import type { Collector, PollResult } from './collector.ts';
 import type { ClusterState, RangeRow, StreamEvents } from './messages.ts';
 import { stepFor } from './series.ts';
 
-/** Maximum number of open pages. */
+/** Most open pages of the console. */
 const STREAMS_MAX = 64;
 /** A page with this many unread bytes is disconnected, and reconnects by itself. */
 const WAITING_BYTES_MAX = 4 * 1024 * 1024;

@@ -12,7 +12,11 @@ const READ_ENTRIES_MAX = 1000;
 export const WATCHES_MAX = 10_000;
 /** The body of a write, in bytes. Deno sends at most 800 KiB of keys and values. */
 export const WRITE_BODY_BYTES_MAX: number = 4 * 1024 * 1024;
-/** Any other body, in bytes: 1,000 keys do not fit, ranges and watched keys do. */
+/**
+ * The body of any other request, in bytes.
+ *
+ * 1,000 keys do not fit, but ranges and watched keys do.
+ */
 export const READ_BODY_BYTES_MAX: number = 128 * 1024;
 
 /** @throws HoldfastError HF_BAD_REQUEST, HF_KEY_TOO_LARGE. */

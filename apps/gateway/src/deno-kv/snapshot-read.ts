@@ -15,8 +15,9 @@ import type { GrantedKeys } from '../core/caller/granted-keys.ts';
 const KEYS_END = Uint8Array.of(0x28);
 
 /**
- * Values in one response, in bytes: a page of the longest that Deno asks for. Clients take a shorter page for the end, so it
- * cannot be cut.
+ * Values in one response, in bytes: a page of the longest that Deno asks for.
+ *
+ * Clients take a shorter page for the end, so it cannot be cut.
  */
 const PAGE_BYTES_MAX = 500 * 64 * 1024;
 const PAGE_DETAIL = `a page has more than ${PAGE_BYTES_MAX} bytes of values: list with a smaller batchSize`;

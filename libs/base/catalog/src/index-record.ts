@@ -3,7 +3,11 @@ import type { DefinitionJson } from '@holdfast/index';
 
 /** Bytes of the name of an index, all ASCII. */
 export const INDEX_NAME_BYTES_MAX = 64;
-/** Indexes of one keyspace. Every write of a row updates all of them. */
+/**
+ * Indexes of one keyspace.
+ *
+ * Every write of a row updates all of them.
+ */
 export const KEYSPACE_INDEXES_MAX = 32;
 
 /** An index in the system keyspace, as JSON. */

@@ -62,7 +62,11 @@ export interface TableRecord {
 export type StagingState = 'drill' | 'restore' | 'switching';
 
 export const SYSTEM_KEYSPACE_ID = 0;
-/** Keyspaces of one cluster, without internal ones. Every client gets them all in one frame, with the map of the ranges. */
+/**
+ * Keyspaces of one cluster, without internal ones.
+ *
+ * Every client gets them all in one frame, with the map of the ranges.
+ */
 export const KEYSPACES_MAX = 12_000;
 /** Longest time for which a keyspace keeps old versions, in milliseconds: a year. */
 export const RETENTION_MS_MAX = 365 * 24 * 60 * 60 * 1000;

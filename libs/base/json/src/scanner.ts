@@ -10,7 +10,11 @@ import { decodeUtf8, keyText } from '@holdfast/io';
 /** Greatest nesting of objects and arrays in a value. A write of a deeper value is rejected. */
 export const JSON_DEPTH_MAX = 256;
 
-/** Most digits in the exponent of a number (RFC 8259, section 6, allows a limit). Longer ones could not be compared exactly. */
+/**
+ * Most digits in the exponent of a number (RFC 8259, section 6, allows a limit).
+ *
+ * Longer ones could not be compared exactly.
+ */
 const JSON_EXPONENT_DIGITS_MAX = 14;
 
 const LONG_EXPONENT = new RegExp(String.raw`[eE][+-]?\d{${JSON_EXPONENT_DIGITS_MAX + 1}}$`);

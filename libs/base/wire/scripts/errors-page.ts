@@ -12,16 +12,9 @@ const GROUPS: readonly (readonly [hundreds: number, title: string])[] = [
 
 const INTRODUCTION = `# Errors
 
-Generated from \`libs/base/wire/src/error-table.ts\` by \`UPDATE=1 npx vitest run libs/base/wire/src/errors.spec.ts\`.
+<!-- Generated from libs/base/wire/src/error-table.ts by: UPDATE=1 npx vitest run libs/base/wire/src/errors.spec.ts -->
 
-Every failure has a code. Over HTTP it is returned as a problem document (RFC 9457) with \`code\`, \`retryable\` and \`outcome\`:
-
-- **retryable**: the same request may succeed later.
-- **outcome**: the effect of the failed request. \`not_applied\`: none. \`applied\`: it was applied. \`unknown\`: it may have been applied, or may still be.
-  The table has the default; the response can have another one.
-
-A retry is safe when the error is retryable **and** the request is a read, or its outcome is \`not_applied\`, or it carries an idempotency key.
-The number identifies the error between nodes and clients. Numbers are never changed or reused.
+Over HTTP, an error is a problem document (RFC 9457) with a \`code\`. Its member \`retryable\` says whether the same request may succeed later, and its [\`outcome\`](concepts/guarantees.md#errors-and-retries) says whether a write was applied. The tables show the usual outcome, and a response can have another one. [Retries](reference/retries.md#the-rule) explains when it is safe to repeat a request.
 `;
 
 /** Text of `docs/errors.md`. */
@@ -29,22 +22,11 @@ export function errorsPage(): string {
   const out = [INTRODUCTION];
   for (const [hundreds, title] of GROUPS) {
     out.push(`## ${title}`, '');
-    out.push(
-      '| code | number | HTTP | retryable | outcome | title | meaning |',
-      '| --- | --- | --- | --- | --- | --- | --- |',
-    );
+    out.push('| code | HTTP | retryable | outcome | meaning |', '| --- | --- | --- | --- | --- |');
     for (const code of ERROR_CODES) {
-      const { number, status, retryable, outcome, title: short, description } = errorInfo(code);
+      const { number, status, retryable, outcome, description } = errorInfo(code);
       if (Math.floor(number / 100) !== hundreds) continue;
-      const cells = [
-        `\`${code}\``,
-        number,
-        status,
-        retryable ? 'yes' : 'no',
-        `\`${outcome}\``,
-        short,
-        description,
-      ];
+      const cells = [`\`${code}\``, status, retryable ? 'yes' : 'no', `\`${outcome}\``, description];
       out.push(`| ${cells.join(' | ')} |`);
     }
     out.push('');

@@ -13,13 +13,21 @@ export const HANDSHAKE_MS_MAX = 5000;
 export const BATCH_OPS_MAX = 4096;
 /** A key, in bytes of UTF-8. */
 export const KEY_BYTES_MAX = 4096;
-/** A value, in bytes. */
+/** The size of a value, in bytes. */
 export const VALUE_BYTES_MAX = 1024 * 1024;
-/** The JSON Patch of a put, in bytes. It has room for the largest value, and for what a model says about that. */
+/**
+ * The JSON Patch of a put, in bytes.
+ *
+ * It has room for the largest value, and for what a model says about that.
+ */
 export const PATCHED_PUT_BYTES_MAX = 1536 * 1024;
 /** Steps of one transaction, checks included. */
 export const TRANSACTION_STEPS_MAX = 21_000;
-/** The same until the upgrade from 0.1.0 is finalized. Background work keeps to it, so that it delays no request for long. */
+/**
+ * The same until the upgrade from 0.1.0 is finalized.
+ *
+ * Background work keeps to it, so that it delays no request for long.
+ */
 export const SMALL_TRANSACTION_STEPS_MAX = 1100;
 /** The first version of the protocol and of commands that has larger transactions. */
 export const LARGE_TRANSACTION_VERSION = 7;
@@ -27,7 +35,11 @@ export const LARGE_TRANSACTION_VERSION = 7;
 export const RESERVATION_MS = 2000;
 /** The steps of one transaction, and its response, in bytes. */
 export const TRANSACTION_BYTES_MAX = 8 * 1024 * 1024;
-/** The keys of one transaction together, in bytes. A node compares and hashes each of them many times, in one piece of work. */
+/**
+ * The keys of one transaction together, in bytes.
+ *
+ * A node compares and hashes each of them many times, in one piece of work.
+ */
 export const TRANSACTION_KEY_BYTES_MAX = 2 * 1024 * 1024;
 /** The keys of a transaction together until the upgrade from 0.1.0 is finalized, and in background work, in bytes. */
 export const SMALL_TRANSACTION_KEY_BYTES_MAX = 512 * 1024;
@@ -39,9 +51,9 @@ export const RESTORED_ROWS_BYTES_MAX = 11 * 1024 * 1024;
 export const DELETE_RANGE_KEYS_MAX = 1000;
 /** Keys that one counting scan reads. The client repeats it for the rest. */
 export const COUNT_ROWS_MAX = 100_000;
-/** A content type, in bytes. */
+/** The length of a content type, in bytes. */
 export const CONTENT_TYPE_BYTES_MAX = 255;
-/** An idempotency key, in bytes. */
+/** The length of an idempotency key, in bytes. */
 export const IDEMPOTENCY_KEY_BYTES_MAX = 255;
 /** How long the outcome of a write with an idempotency key is stored, in milliseconds. */
 export const IDEMPOTENCY_WINDOW_MS = 24 * 60 * 60 * 1000;
@@ -51,7 +63,11 @@ export const IDEMPOTENCY_WINDOW_MS = 24 * 60 * 60 * 1000;
  */
 export const IDEMPOTENCY_BRIEF_WINDOW_MS = 5 * 60 * 1000;
 
-/** Larger responses to transactions are not stored for repetitions, only that the transaction was applied. Bytes. */
+/**
+ * The response of a transaction that is stored for retries, in bytes.
+ *
+ * For a larger one, the record only says that the transaction was applied.
+ */
 export const RECORD_PAYLOAD_BYTES_MAX = 64 * 1024;
 /** Explanation of an error, in bytes of UTF-8. Longer ones are truncated. */
 export const DETAIL_BYTES_MAX = 512;
@@ -65,7 +81,7 @@ export const EXPIRES_AT_MS_MAX = 2 ** 46;
 export const ELEMENT_BYTES_MAX = 1024;
 /** Elements that one change of a set adds and removes. */
 export const CHANGED_ELEMENTS_MAX = 1000;
-/** A deadline, in milliseconds. */
+/** The longest deadline over a direct connection, in milliseconds. */
 export const DEADLINE_MS_MAX = 60 * 60 * 1000;
 /** Default deadline of a request, in milliseconds. */
 export const DEADLINE_MS_DEFAULT = 5000;

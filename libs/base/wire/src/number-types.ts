@@ -7,7 +7,11 @@ export const U64_TYPE: Uint8Array = utf8('application/json; type=u64');
 /** A whole number of up to {@link INTEGER_DIGITS_MAX} decimal digits. */
 export const BIGINT_TYPE: Uint8Array = utf8('application/json; type=bigint');
 
-/** Digits of a whole number. Arithmetic with longer ones would delay other writes. */
+/**
+ * Digits of a whole number.
+ *
+ * Arithmetic with longer ones would delay other writes.
+ */
 export const INTEGER_DIGITS_MAX = 400;
 export const U64_MAX: bigint = 2n ** 64n - 1n;
 

@@ -12,9 +12,13 @@ import { PATH_CHARS_MAX, PATH_STEPS_MAX } from './json-path.ts';
 import { ORDERED_BYTES_MAX } from './ordered-writer.ts';
 import { isTextFunction } from './text-functions.ts';
 
-/** Most intervals of values in a condition, such as the items of `IN`. They are part of the descriptor of each range. */
+/**
+ * Most intervals of values in a condition, such as the items of `IN`.
+ *
+ * They are part of the descriptor of each range.
+ */
 export const CONDITION_SPANS_MAX = 32;
-/** Most fields in a condition. */
+/** Most fields in the condition of a partial index. */
 export const CONDITION_PATHS_MAX = 8;
 
 /** A compiled definition, as records and logs store it. It has no text to parse. The bounds of spans are hexadecimal. */

@@ -7,7 +7,11 @@ import { isTextFunction, type TextFunction } from './text-functions.ts';
 export const INDEX_FIELDS_MAX = 8;
 /** Maximum number of functions around one path. */
 export const FUNCTIONS_MAX = 2;
-/** Maximum number of `[*]` in one path. Each is a further pass over the array. */
+/**
+ * Maximum number of `[*]` in one path.
+ *
+ * Each is a further pass over the array.
+ */
 export const WILDCARDS_MAX = 2;
 
 /** What an index takes from a document: the value at a path, or one that is computed from it by either steps or functions. */

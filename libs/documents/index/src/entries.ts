@@ -29,7 +29,9 @@ export function elementSpace(field: number): number {
 export const ELEMENTS_MAX = 256;
 /**
  * The entries for the elements of one row in one index have at most this many times the bytes of the row, and at most
- * {@link ELEMENT_BYTES_MAX}. Each of them repeats the key and the other fields, so their number alone is no bound.
+ * {@link ELEMENT_BYTES_MAX}.
+ *
+ * Each of them repeats the key and the other fields, so their number alone is no bound.
  */
 export const ELEMENT_GROWTH_MAX = 16;
 const ELEMENT_BYTES_MAX = 64 * 1024;

@@ -10,8 +10,9 @@ import { compileRowFilter } from './row-filter.ts';
 export const UNIQUE_VALUES_MAX = 100;
 
 /**
- * Most bytes of JSON in the arrays and objects among the fields of one row in a unique index. Their members are sorted and their
- * repeated elements are found without a pause.
+ * Most bytes of JSON in the arrays and objects among the fields of one row in a unique index.
+ *
+ * Their members are sorted and their repeated elements are found without a pause.
  */
 export const UNIQUE_COMPOUND_BYTES_MAX = 64 * 1024;
 

@@ -29,7 +29,11 @@ import {
   TYPE_OF_BYTE,
 } from './schema-node.ts';
 
-/** Most schemas that are being applied inside each other. It is far below what the stack allows, which differs between machines. */
+/**
+ * Most schemas that are being applied inside each other.
+ *
+ * It is far below what the stack allows, which differs between machines.
+ */
 const VALIDATION_DEPTH_MAX = 800;
 /** The steps to apply a schema to a value, or to look up a name, beyond those for its bytes. */
 const NODE_STEPS = 4;

@@ -2,9 +2,13 @@
 
 /** The body of a request, in bytes. */
 export const REQUEST_BYTES_MAX = 16 * 1024 * 1024;
-/** The JSON values in the body of a request, which bounds its memory. Each attribute or element has two. */
+/**
+ * The JSON values in the body of a request. Each attribute or element has two.
+ *
+ * This bounds the memory of the request.
+ */
 export const REQUEST_VALUES_MAX = 1_000_000;
-/** An item, in bytes. */
+/** The size of an item, in bytes. */
 export const ITEM_BYTES_MAX = 400 * 1024;
 /** The attributes and elements of an item, or of the placeholders of a request. It bounds the time for one item. A number counts once more for each 16 zeros that its exponent stands for. */
 export const ITEM_VALUES_MAX = 131_072;
@@ -12,7 +16,7 @@ export const ITEM_VALUES_MAX = 131_072;
 export const ITEM_DEPTH_MAX = 32;
 /** Significant digits of a number. */
 export const NUMBER_DIGITS_MAX = 38;
-/** One expression, in bytes. */
+/** The length of one expression, in bytes. */
 export const EXPRESSION_BYTES_MAX = 4096;
 /** Nesting of parentheses in an expression. */
 export const EXPRESSION_DEPTH_MAX = 150;

@@ -8,7 +8,11 @@ import { parseKeyspaceStatement } from './keyspace-statement.ts';
 import type { Action, Step } from './migration-step.ts';
 import { describeInFile, type Part, splitMigration } from './migration-text.ts';
 
-/** Most statements of one migration. Its record has a digest of each. */
+/**
+ * Most statements of one migration.
+ *
+ * Its record has a digest of each.
+ */
 const STATEMENTS_MAX = 1000;
 /** Most statements of all migrations of a directory, which a gateway parses for each request. */
 const DIRECTORY_STATEMENTS_MAX = 20_000;

@@ -2,17 +2,29 @@
 import type { OwnerInfo } from '@holdfast/client';
 import { badRequest } from '@holdfast/wire';
 
-/** Webhooks in one cluster. Every gateway keeps a watch for each of them. */
+/**
+ * Webhooks in one cluster.
+ *
+ * Every gateway keeps a watch for each of them.
+ */
 export const WEBHOOKS_MAX = 1000;
 /** Requests that one gateway sends to one webhook at the same time. */
 export const WEBHOOK_CONCURRENCY_MAX = 64;
-/** The sum of the concurrency of all webhooks, which bounds the sockets that deliveries take in a gateway. */
+/**
+ * The sum of the concurrency of all webhooks.
+ *
+ * It bounds the sockets that deliveries take in a gateway.
+ */
 export const WEBHOOK_CONCURRENCY_TOTAL_MAX = 4096;
 /** The time limit of one request of a webhook, in milliseconds. */
 export const WEBHOOK_TIMEOUT_MS_MAX = 60_000;
 /** The URL of a webhook, in characters. */
 export const WEBHOOK_URL_CHARS_MAX = 2048;
-/** Secrets of one webhook that are valid at the same time. Each adds a signature to every request. */
+/**
+ * Secrets of one webhook that are valid at the same time.
+ *
+ * Each adds a signature to every request.
+ */
 export const WEBHOOK_SECRETS_MAX = 4;
 /** How long a replaced secret of a webhook stays valid, in milliseconds: 30 days. */
 export const WEBHOOK_OVERLAP_MS_MAX: number = 30 * 24 * 60 * 60 * 1000;

@@ -3,7 +3,11 @@ import { ascending, type DottedValues, mergeSeen } from './dotted-values.ts';
 
 /** Most elements that a replica lets clients put into one set. Merged replicas can have more together. */
 export const SET_ELEMENTS_MAX = 4096;
-/** Most bytes of such a set as JSON. Seven replicas that were apart have no more together than the largest value. */
+/**
+ * Most bytes of such a set as JSON.
+ *
+ * Seven replicas that were apart have no more together than the largest value.
+ */
 export const SET_BYTES_MAX: number = 128 * 1024;
 /** Quotes and a comma. */
 const ELEMENT_JSON_BYTES = 3;

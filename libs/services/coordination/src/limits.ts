@@ -14,7 +14,11 @@ export const LEASE_TTL_MS_MIN = 500;
 export const LEASE_TTL_MS_MAX: number = 24 * HOUR_MS;
 /** The time to live of the lease of a lock, in milliseconds. */
 export const LOCK_TTL_MS_DEFAULT = 10_000;
-/** Keys and requests for locks that one lease has. They are removed by one transaction. */
+/**
+ * Keys and requests for locks that one lease has.
+ *
+ * They are removed by one transaction.
+ */
 export const LEASE_KEYS_MAX = 1000;
 /** The keys of one lease together, in bytes. */
 export const LEASE_KEY_BYTES_MAX: number = 256 * 1024;
@@ -46,7 +50,11 @@ export const SCHEDULE_BODY_BYTES_MAX: number = 16 * 1024;
 export const CRON_CHARS_MAX = 256;
 /** The schedules of one keyspace. */
 export const KEYSPACE_SCHEDULES_MAX = 1000;
-/** The schedules of all keyspaces. Each has a timer in the process of the leader of `meta`. */
+/**
+ * The schedules of all keyspaces.
+ *
+ * Each has a timer in the process of the leader of `meta`.
+ */
 export const CLUSTER_SCHEDULES_MAX = 100_000;
 /** How late an occurrence of a schedule can be enqueued, in milliseconds. The shortest window outlasts a failover. */
 export const CATCH_UP_MS_MIN = 10_000;
@@ -55,13 +63,21 @@ export const CATCH_UP_MS_DEFAULT: number = 24 * HOUR_MS;
 
 /** The change feeds of one keyspace. */
 export const FEEDS_PER_KEYSPACE_MAX = 16;
-/** The change feeds of a cluster. Each has a watch in one process, and a hold that every node reads. */
+/**
+ * The change feeds of a cluster.
+ *
+ * Each has a watch in one process, and a hold that every node reads.
+ */
 export const FEEDS_PER_CLUSTER_MAX = 1000;
-/** The prefix of a change feed, in bytes of UTF-8. Each of its messages stores it. */
+/**
+ * The prefix of a change feed, in bytes of UTF-8.
+ *
+ * Each of its messages stores it.
+ */
 export const FEED_PREFIX_BYTES_MAX = 1024;
 /** The default number of messages in its queue at which a change feed waits. */
 export const FEED_BACKLOG_DEFAULT = 100_000;
-/** The highest setting for the messages in its queue at which a change feed waits. */
+/** The highest `max_backlog` of a change feed. */
 export const FEED_BACKLOG_MAX = 100_000_000;
 /** A change feed also waits while the events above 64 KiB in its queue have so many bytes together. */
 export const FEED_OVERFLOW_BYTES_MAX: number = 1024 * 1024 * 1024;
@@ -69,7 +85,11 @@ export const FEED_OVERFLOW_BYTES_MAX: number = 1024 * 1024 * 1024;
 export const FEED_LAG_MS_MIN = 60_000;
 /** The default lag at which a change feed fails, in milliseconds. */
 export const FEED_LAG_MS_DEFAULT: number = 24 * HOUR_MS;
-/** The highest setting for the lag at which a change feed fails, and so for the history that it holds, in milliseconds. */
+/**
+ * The highest `max_lag_ms` of a change feed, in milliseconds.
+ *
+ * It also bounds the history that the feed holds.
+ */
 export const FEED_LAG_MS_MAX: number = 7 * 24 * HOUR_MS;
 
 /** The states by which messages are counted and listed. */

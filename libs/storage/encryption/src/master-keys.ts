@@ -10,7 +10,11 @@ import {
 /** Size of master keys and data keys, in bytes. */
 export const KEY_BYTES = 32;
 export const KEY_ID_BYTES = 8;
-/** More keys than any rotation needs. */
+/**
+ * Most master keys of a node.
+ *
+ * This is more than any rotation needs.
+ */
 const MASTER_KEYS_MAX = 16;
 
 const WRAP_CIPHER = 'aes-256-gcm';

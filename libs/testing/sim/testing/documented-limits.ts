@@ -15,6 +15,7 @@ const UNITS: Readonly<Record<string, number>> = {
   GiB: 2 ** 30,
   s: 1000,
   min: 60_000,
+  h: 3_600_000,
   day: 86_400_000,
   days: 86_400_000,
 };

@@ -2,7 +2,11 @@ import { equalJitterMs, type Random } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { isOpen, type JobRecord } from './job-record.ts';
 
-/** Attempts before a job has failed permanently. With the waits between them, jobs survive an outage of half an hour. */
+/**
+ * Attempts before a job has failed permanently.
+ *
+ * With the waits between them, jobs survive an outage of half an hour.
+ */
 export const ATTEMPTS_MAX = 10;
 /** Permanent server errors: damage, and missing configuration. */
 const FINAL: ReadonlySet<string> = new Set(['HF_CORRUPTION', 'HF_UNSUPPORTED']);

@@ -15,7 +15,11 @@ import { type envelopeSchema, hasReads, readTransaction } from './transaction-sc
 import type { ApiRequest } from '../../core/exchange/api-request.ts';
 import { hasLargeDocument } from '../../core/json-body.ts';
 
-/** Largest body of a transaction, in bytes. Base64 is a third longer than its content. */
+/**
+ * Largest body of a transaction, in bytes.
+ *
+ * Base64 is a third longer than its content.
+ */
 export const TRANSACTION_BODY_BYTES_MAX = 2 * TRANSACTION_BYTES_MAX;
 
 /** Most JSON values in the body of a transaction, not counting what is inside the values to store. */

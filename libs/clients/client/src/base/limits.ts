@@ -159,7 +159,11 @@ export const WATCH_WINDOW_BYTES = 1024 * 1024;
 export const WATCH_PROGRESS_MS = { alone: 1000, merged: 50 } as const;
 /** Time to find the leader of a watched range. */
 export const WATCH_FIND_MS = 2000;
-/** Most watches of one client over a gateway, because each has a connection. Further ones end with `HF_OVERLOADED`. */
+/**
+ * Most watches of one client over a gateway. Further ones end with `HF_OVERLOADED`.
+ *
+ * Each has a connection.
+ */
 export const STREAMS_MAX = 1024;
 /** Time for a gateway to find the leaders of the ranges of a watch. */
 export const STREAM_STAND_MS = 3000;

@@ -5,7 +5,11 @@ import type { RowView } from '../evaluate/row-view.ts';
 import type { OrderItem } from '../program/expression.ts';
 import { CostError } from '../value/cost-error.ts';
 
-/** Rows are ordered by this many bytes of their values. An order key travels in cursors and requests, so it needs a limit. */
+/**
+ * Rows are ordered by this many bytes of their values.
+ *
+ * An order key travels in cursors and requests, so it needs a limit.
+ */
 export const ORDER_BYTES_MAX = 100 * 1024;
 /** The longest order key without a digest: the key of a row adds at most twice its 4,096 bytes, and its end. */
 const PLAIN_BYTES_MAX = ORDER_BYTES_MAX + 2 * 4096 + 2;

@@ -15,7 +15,11 @@ import { PatchError } from './patch-error.ts';
  * Patch needs one to three steps for each byte of the document, and storing the result needs 12.
  */
 export const DOCUMENT_STEPS_MAX = 2 ** 26;
-/** The same for a list of more than 1,100 steps. With more, its changes might not fit into one frame of a watch. */
+/**
+ * The same for a list of more than 1,100 steps.
+ *
+ * With more, its changes might not fit into one frame of a watch.
+ */
 export const LARGE_DOCUMENT_STEPS_MAX = 5 * 2 ** 24;
 /** Steps for each byte that a patch stores. They also limit the patched documents of a transaction to about 5 MiB. */
 export const STORED_BYTE_STEPS = 12;

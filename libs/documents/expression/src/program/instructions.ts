@@ -36,7 +36,11 @@ import { withDecimalMark } from './meaning.ts';
 import { mapOperands } from './operands.ts';
 import { placeholderLiteral } from './placeholder.ts';
 
-/** Maximum number of steps of a path in a statement. An assignment takes time quadratic in them. */
+/**
+ * Maximum number of steps of a path in a statement.
+ *
+ * An assignment takes time quadratic in them.
+ */
 export const FIELD_STEPS_MAX = 64;
 /** Greatest nesting of the operators of a program. It keeps the recursion of every replica within its stack. */
 const NESTING_MAX = 640;

@@ -23,15 +23,20 @@ export class Decimal {
 /** An exact number: a JavaScript number for safe integers, otherwise a {@link Decimal}. */
 export type Numeric = number | Decimal;
 
-/** Longest number for calculations, in digits: the time grows with the square of the length. */
+/**
+ * Longest number for calculations, in digits.
+ *
+ * The time grows with the square of the length.
+ */
 export const DIGITS_MAX = 1000;
 /** Digits of a quotient before it is rounded to a double. */
 const QUOTIENT_DIGITS = 34;
 /** Larger exponents are reduced to this one, as in an index. */
 const EXPONENT_MAX = 2 ** 47;
 /**
- * Numbers are not added if their digits are further apart, because the sum would have as many digits as the distance:
- * 1e1000000 has only nine characters.
+ * Greatest distance between the digits of two numbers that are added.
+ *
+ * The sum would have as many digits as the distance, although 1e1000000 has only nine characters.
  */
 export const DIGITS_APART_MAX = 2000;
 

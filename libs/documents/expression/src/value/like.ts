@@ -4,7 +4,7 @@ import type { WorkBudget } from './work-budget.ts';
 /** A part of a LIKE pattern: a text, one arbitrary character, or any number of them. */
 type Part = { readonly text: string } | 'one' | 'any';
 
-/** Longest pattern, in characters. */
+/** Longest pattern of `LIKE`, in characters. */
 export const PATTERN_CHARS_MAX = 4096;
 /** Steps of one comparison with a part of a pattern. */
 const PART_STEPS = 8;

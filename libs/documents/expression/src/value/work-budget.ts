@@ -1,8 +1,10 @@
 import { CostError } from './cost-error.ts';
 
 /**
- * Most steps of work that cannot be split: parsing or planning a statement, and computing one row or one group. A step is
- * at most about ten nanoseconds, which is what it takes to decode or compare one character.
+ * Most steps of work to parse or plan a statement, or to compute one row or one group.
+ *
+ * This work cannot be split. A step is at most about ten nanoseconds, which is what it takes to decode or compare one
+ * character.
  */
 export const STEPS_MAX = 2 ** 22;
 

@@ -14,7 +14,11 @@ import type { Place } from './given-values.ts';
 import type { Fail } from './type-checker.ts';
 import { affectsResults, toArrayType, toElementType, withType } from './types.ts';
 
-/** Most characters of the names of the times, durations and decimals of a statement, and of its other typed fields. Cursors contain them. */
+/**
+ * Most characters of the names of the times, durations and decimals of a statement, and of its other typed fields.
+ *
+ * Cursors contain them.
+ */
 const NAMES_CHARS_MAX = 8192;
 
 /** Where the value of an expression is in the documents. With `isList`, it is the array of all values there, as after `[*]`. */

@@ -24,9 +24,17 @@ import { encodeStatementCursor, type ResultPosition, type StatementCursor } from
 import { type StatementPage, STREAMED_ROWS_MAX } from './statement.ts';
 import type { ReadAhead } from '../execute/run-sorter.ts';
 
-/** Most distinct values of a subquery. They are searched like the list of `IN (…)`. */
+/**
+ * Most distinct values of a subquery.
+ *
+ * They are searched like the list of `IN (…)`.
+ */
 const SUBQUERY_VALUES_MAX = 4096;
-/** Most characters of the values of all subqueries of one SELECT. Each request to a range contains them. */
+/**
+ * Most characters of the values of all subqueries of one SELECT.
+ *
+ * Each request to a range contains them.
+ */
 const SUBQUERY_CHARS_MAX = 192 * 1024;
 /** Steps to take the value out of a row of a subquery, besides one for each character. */
 const VALUE_STEPS = 30;

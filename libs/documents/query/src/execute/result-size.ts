@@ -3,5 +3,9 @@
  * character, it fits into a frame.
  */
 export const RESULT_CHARS_ENOUGH = 2 * 1024 * 1024;
-/** Longest row of a result, in characters. A document has at most a third of that. */
+/**
+ * Longest row of a result, in characters.
+ *
+ * A document has at most a third of that.
+ */
 export const ROW_CHARS_MAX = 3 * 1024 * 1024;

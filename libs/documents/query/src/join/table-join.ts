@@ -19,9 +19,17 @@ import { extendRow, type JoinedRow, JoinedView, type Origin } from './joined-row
 
 /** Most rows whose matches are looked up together. An index is searched for up to 1,000 values. */
 export const JOIN_BATCH_ROWS_MAX = 250;
-/** Most characters of the values that are looked up together, and so also of those of one row. */
+/**
+ * Most characters of the values by which one row is joined.
+ *
+ * The same limit applies to all values that are looked up together.
+ */
 const LOOKUP_CHARS_MAX = 128 * 1024;
-/** Most characters of the matches that are in memory for one joined keyspace, and so also of those of one row. */
+/**
+ * Most characters of the matches of one row in a join.
+ *
+ * The same limit applies to all matches that are in memory for one joined keyspace.
+ */
 const MATCHES_CHARS_MAX = 16 * 1024 * 1024;
 /** The memory of a match besides its text, in characters. */
 const MATCH_CHARS = 64;

@@ -1,6 +1,10 @@
 import { HoldfastError } from '@holdfast/wire';
 
-/** Most rows that the statements of one transaction change. Each of them takes a check and a step. */
+/**
+ * Most rows that the statements of one transaction change.
+ *
+ * Each of them takes a check and a step.
+ */
 export const ATOMIC_ROWS_MAX = 10_000;
 /** Most rows of one batch of a change with `atomic: false`. */
 export const BATCH_ROWS_MAX = 500;

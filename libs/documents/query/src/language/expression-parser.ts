@@ -16,9 +16,17 @@ const AGGREGATES: ReadonlySet<string> = new Set<AggregateName>(['COUNT', 'SUM', 
 const COMPARISONS: ReadonlySet<string> = new Set(['=', '<>', '!=', '<', '<=', '>', '>=']);
 /** Most items in the list of `IN (…)`. */
 const ITEMS_MAX = 1000;
-/** Most values of a row such as `(a, b)`: each one nests the comparison of those after it. */
+/**
+ * Most values of a row such as `(a, b)`.
+ *
+ * Each one nests the comparison of those after it.
+ */
 const ROW_VALUES_MAX = 16;
-/** Maximum number of arithmetic operators and `||` in a statement: each one nests the expressions before it. */
+/**
+ * Most arithmetic operators and `||` in a statement.
+ *
+ * Each one nests the expressions before it.
+ */
 const OPERATORS_MAX = 500;
 /** Most subqueries of a statement, including nested ones. */
 const SUBQUERIES_MAX = 64;

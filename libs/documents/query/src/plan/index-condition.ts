@@ -30,7 +30,11 @@ import { deriveConstraints, isEmpty } from './constraints.ts';
 
 /** Longest condition of a partial index, in characters. */
 const INDEX_CONDITION_CHARS_MAX = 1024;
-/** Longest constant, in bytes. It is less than what an index keeps of a value, so comparisons with it are exact. */
+/**
+ * Longest constant in the condition of a partial index, in bytes.
+ *
+ * It is less than what an index keeps of a value, so comparisons with it are exact.
+ */
 const CONSTANT_BYTES_MAX = 256;
 
 const RULE =

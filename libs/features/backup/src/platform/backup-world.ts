@@ -18,7 +18,7 @@ const COMPRESSION_LEVEL = 3;
 const CHUNK_BYTES_MIN = 1024;
 const CIPHER = 'aes-256-gcm';
 const KEY_BYTES = 32;
-/** The most keys that can be given at the same time. */
+/** Most keys for the encryption of backups. */
 export const BACKUP_KEYS_MAX = 32;
 const NONCE_BYTES = 12;
 const TAG_BYTES = 16;

@@ -12,7 +12,11 @@ export const NODE_VERSION = 15;
 export const VERSION_TAG = 0xff;
 /** Longer integers stay as they are: their decimal digits take a time that grows with the square of the length. Bytes. */
 const BIGINT_BYTES_MAX = 128;
-/** Most members and elements of a value from or for Deno KV. The conversion of a written one cannot pause. Deno itself sends at most 64 KiB. */
+/**
+ * Most members and elements of a value from or for Deno KV.
+ *
+ * The conversion of a written one cannot pause. Deno itself sends at most 64 KiB.
+ */
 export const V8_PARTS_MAX = 65_536;
 
 /** Tags of `value-serializer.cc` in V8. */

@@ -10,7 +10,11 @@ import {
 } from '@holdfast/json';
 import { NODE_VERSION, Tag, tooManyParts, V8_PARTS_MAX, VERSION_TAG } from './v8-json.ts';
 
-/** Longest number in a JSON document that Deno KV can read, in digits. The time to convert one grows faster than its length. */
+/**
+ * Longest number in a JSON document that Deno KV can read, in digits.
+ *
+ * The time to convert one grows faster than its length.
+ */
 const KV_NUMBER_DIGITS_MAX = 1000;
 /** Length of a step, in bytes of JSON. */
 const STEP_BYTES = 8 * 1024;

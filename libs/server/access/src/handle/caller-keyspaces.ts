@@ -17,8 +17,9 @@ import type { Role } from '../grants/principal.ts';
 import type { Services } from './services.ts';
 
 /**
- * The longest retention that the administrator of a keyspace can set without rights on the cluster, in milliseconds. It is
- * the default of the nodes. Old versions count towards no quota, so a longer one could fill the disks.
+ * The longest retention that can be set without rights on the cluster, in milliseconds.
+ *
+ * It is the default of the nodes. Old versions count towards no quota, so a longer one could fill the disks.
  */
 export const TENANT_RETENTION_MS_MAX: number = 10 * 60 * 1000;
 

@@ -3,8 +3,9 @@ import { HoldfastError } from '@holdfast/wire';
 import { TokenBucket } from './token-bucket.ts';
 
 /**
- * Temporary tokens, or DynamoDB credentials, that one principal can create per second at each gateway. Each adds records to the
- * cluster, and a key that may only read must not fill the disks.
+ * Temporary tokens, or DynamoDB credentials, that one principal can create per second at each gateway.
+ *
+ * Each adds records to the cluster, and a key that may only read must not fill the disks.
  */
 const CREATED_PER_SECOND_MAX = 50;
 /** Principals whose creations are counted. */

@@ -4,7 +4,11 @@
 export const HTTP2_STREAMS_MAX = 20_000;
 /** Concurrent streams of one connection that has presented a valid token. Clients queue further requests. */
 export const HTTP2_CONNECTION_STREAMS_MAX = 1000;
-/** Concurrent streams of one connection before that. Clients assume this many until they know the limit. */
+/**
+ * Concurrent streams of one connection before that.
+ *
+ * Clients assume this many until they know the limit.
+ */
 export const HTTP2_UNAUTHENTICATED_CONNECTION_STREAMS_MAX = 100;
 /** Connections that have not presented a valid token yet. Beyond that, the oldest one is closed. */
 export const HTTP2_UNAUTHENTICATED_CONNECTIONS_MAX = 256;

@@ -1,6 +1,10 @@
 import { hash, timingSafeEqual } from 'node:crypto';
 
-/** Longest accepted token in characters. JWTs with many claims have a few thousand. */
+/**
+ * Longest accepted token in characters.
+ *
+ * JWTs with many claims have a few thousand.
+ */
 export const TOKEN_LENGTH_MAX = 8192;
 
 const SCHEME = 'Bearer ';

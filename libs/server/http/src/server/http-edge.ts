@@ -8,7 +8,11 @@ import { toHoldfastError, PROBLEM_CONTENT_TYPE, toProblem } from '../problems/pr
 import { replyProblem } from '../problems/problem-reply.ts';
 import { requestIds } from './request-id.ts';
 
-/** Most bytes of the request line and the header fields: enough for a key of 4 KiB with every byte percent-encoded. */
+/**
+ * Most bytes of the request line and the header fields.
+ *
+ * This is enough for a key of 4 KiB with every byte percent-encoded.
+ */
 export const HTTP_HEADER_BYTES_MAX = 32 * 1024;
 /** From the first byte of a request to the end of its header fields, in milliseconds. */
 const HTTP_HEADERS_MS_MAX = 10_000;

@@ -23,9 +23,13 @@ import {
 } from './claim-messages.ts';
 import { lookUpClaims } from './claimed-values.ts';
 
-/** Most claims of one transaction. */
+/** Most claims of one transaction. A claim is a new value in a unique or global index. */
 export const CLAIMS_MAX = 21_000;
-/** Their keys and the keys of their rows together, in bytes. The entry that locks them has each up to three times. */
+/**
+ * Their keys and the keys of their rows together, in bytes.
+ *
+ * The entry that locks them has each up to three times.
+ */
 export const CLAIM_BYTES_MAX = 4 * 1024 * 1024;
 /** Most times that a claim is found void, and has another owner afterwards. */
 const OWNERS_MAX = 8;

@@ -11,7 +11,11 @@ import { isMaintained, RANGE_INDEXES_MAX, type RangeIndex } from './indexes/rang
 import { measureSchemas } from './schemas/range-schemas.ts';
 import { APPLIED, type MutationOutcome } from './writes/outcome.ts';
 
-/** The definitions of all indexes of a range together, in bytes as they are stored. Most have less than 100, and the longest conditions tens of thousands. */
+/**
+ * The definitions of all indexes of a range together, in bytes as they are stored.
+ *
+ * Most have less than 100, and the longest conditions tens of thousands.
+ */
 export const RANGE_INDEX_BYTES_MAX: number = 16 * 1024 * 1024;
 /** The schemas of all keyspaces of a range together, in bytes as they are stored. */
 export const RANGE_SCHEMA_BYTES_MAX: number = 16 * 1024 * 1024;

@@ -183,7 +183,7 @@ export const LAYERS: Readonly<Record<string, Layer>> = {
   'libs/clients/nest': { imports: [...libs('client'), '@nestjs/common'], nodeUnder: 'src/' },
   'libs/features/backup': {
     core: true,
-    imports: libs('io', 'wire', 'catalog', 'index', 'coordination', 'client', 'migrate'),
+    imports: libs('io', 'wire', 'catalog', 'schema', 'index', 'coordination', 'client', 'migrate'),
     nodeUnder: 'src/platform/',
     platformImports: ['@aws-sdk/*'],
   },

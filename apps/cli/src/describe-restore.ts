@@ -39,6 +39,9 @@ export function describeDryRun(preview: RestoredBackup, scope: RestoreScope): st
   return [describeRestoredState(preview, scope), counts ?? [], effects].flat().join('\n');
 }
 
-export function describeRestoredCounts({ rows, messages = 0 }: RestoredBackup): string {
-  return `${formatCount(rows, 'row')}${messages === 0 ? '' : ` and ${formatCount(messages, 'message')}`} restored`;
+export function describeRestoredCounts({ rows, messages = 0, changes }: RestoredBackup): string {
+  const restored = `${formatCount(rows, 'row')}${messages === 0 ? '' : ` and ${formatCount(messages, 'message')}`} restored`;
+  return changes === undefined
+    ? restored
+    : `${restored}\nThe restore has added ${formatCount(changes.added, 'row')}, replaced ${changes.replaced} and removed ${changes.removed}.`;
 }

@@ -1,11 +1,13 @@
 import { createBackup, DirectoryStore, restoreBackup, type RestoreBackupOptions } from '@holdfast/backup';
+import { CLUSTER_IDENTITY_KEY, governanceKey } from '@holdfast/catalog';
 import type { Resolution } from '@holdfast/client';
-import { Prng, sleep } from '@holdfast/io';
+import { Prng, sleep, utf8 } from '@holdfast/io';
 import { FULL_SCALE_ONLY } from '@holdfast/io/test-scale';
 import { migrate, type MigrateOptions, readMigrations } from '@holdfast/migrate';
 import { listMigrations, readMigrationFiles, resolveMigrations } from '@holdfast/migrate/node';
 import { SimDisk } from '@holdfast/sim';
 import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
+import { OpKind } from '@holdfast/wire';
 import * as fc from 'fast-check';
 import { expect, it } from 'vitest';
 
@@ -125,6 +127,42 @@ it.each([{}, { rollback: false, overwrite: true }, { part: { keyspace: 'a', pref
       ]);
       expect(await world.restore('a', options)).toBe(LOOK);
     })(),
+);
+
+/** A recovery ends the identity of the cluster, and can lose other records. */
+async function loseRecords({ client }: World, ...keys: readonly Uint8Array[]): Promise<void> {
+  for (const key of [CLUSTER_IDENTITY_KEY, ...keys])
+    await client.execute({ kind: OpKind.delete, keyspace: 0, key });
+}
+
+it.each([{}, { rollback: false, overwrite: true }, { part: { keyspace: 'a', prefix: 'k' } }])(
+  'puts only changed migrations in doubt when it restores a backup from before a recovery: %j',
+  (options) =>
+    World.test(async (world) => {
+      await loseRecords(world);
+      await world.migrate({ '2.sql': append('b', 2) });
+      expect([await world.restore('a', options), await world.listInDoubt()]).toEqual(['', []]);
+      expect(await world.restore('b')).toBe(LOOK);
+    })(),
+);
+
+it(
+  'records the restore of a backup whose migrations a recovery has lost',
+  World.test(async (world) => {
+    await loseRecords(world, utf8(governanceKey('a')));
+    await world.restore('a');
+    expect((await world.client.keyspaces.describe('a'))?.restoredAt).toBeDefined();
+  }),
+);
+
+it(
+  'doubts a statement that was incomplete at a recovery, because its checkpoint can be older than the backup',
+  World.test(async (world) => {
+    await expect(interrupt(world, () => Promise.reject(new Error('stopped')))).rejects.toThrow('stopped');
+    await world.backUp();
+    await loseRecords(world);
+    expect(await world.restore('a')).toBe(LOOK);
+  }),
 );
 
 it(

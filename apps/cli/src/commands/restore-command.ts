@@ -115,7 +115,7 @@ async function restore(place: string | undefined, flags: RestoreFlags, output: O
     const preview = await run({ dryRun: true });
     return json === true ? output.json(preview) : output.line(describeDryRun(preview, flags));
   }
-  // A preview reads the backup once more, which is worth it only if somebody can still say no.
+  // A dry run repeats the checks of the restore, which is worth it only if somebody can still say no.
   const canAsk = flags.yes !== true && resume !== true && output.interactive && process.stdin.isTTY;
   let chosen: Run | undefined;
   if (canAsk && to !== undefined && (flags.overwrite ?? flags.rollback) === true) {

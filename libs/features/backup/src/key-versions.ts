@@ -1,10 +1,12 @@
-import { decodeUtf8, sleep, utf8 } from '@holdfast/io';
+import { decodeKeyspaceRecord, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import { decodeUtf8, keySuccessor, utf8 } from '@holdfast/io';
 import { hasCode, HoldfastError, OpKind } from '@holdfast/wire';
 import { execute } from './cluster/retry.ts';
 import { formatMoment } from './format/moment.ts';
 import { iterateBlocks, VersionStream } from './format/row-stream.ts';
 import { readStoredValue } from './format/stored-value.ts';
 import { systemRowsAt } from './format/system-rows.ts';
+import { awaitLog, LOG_LAG_MS_MAX } from './log/await-log.ts';
 import { readIdleTime } from './log/idle-log.ts';
 import { type OpenBackup, useBackup } from './repository/use-backup.ts';
 import type { BackupWorld, TaskOptions } from './task.ts';
@@ -12,17 +14,13 @@ import type { BackupWorld, TaskOptions } from './task.ts';
 /** How often one search for the versions of a key reads a complete backup with its log. */
 const BACKUPS_READ_MAX = 8;
 const EXCERPT_CHARS = 100;
-const IF_DELETED =
-  'If the keyspace was deleted, restore it with --before and the revision from: holdfast audit --action keyspace.delete --json';
-/** The log backup is a few seconds behind the cluster. */
-export const LOG_WAITS = { count: 4, ms: 4000 };
 
 export interface KeyVersion {
   readonly revision: number;
   /** RFC 3339. */
   readonly time: string;
   /**
-   * An expiry is a deletion too. `restore`: a restore has replaced the keyspace, with or without the key. `lost`: a recovery of the
+   * An expiry is a deletion too, and so is that of the keyspace. `restore`: a restore has replaced the keyspace, with or without the key. `lost`: a recovery of the
    * cluster has undone the change before it.
    */
   readonly change: 'put' | 'delete' | 'restore' | 'lost';
@@ -50,25 +48,27 @@ export async function listKeyVersions(
   const get = { kind: OpKind.getRevision, keyspace, key: utf8(key) };
   const present = await execute(world, get, signal).catch((cause: unknown) => {
     if (!hasCode(cause, 'HF_KEYSPACE_NOT_FOUND')) throw cause;
-    const detail = `there is no keyspace ${keyspace}. ${IF_DELETED}`;
+    const detail = `there is no keyspace ${keyspace}. If the keyspace was deleted, restore it with --before and the revision from: holdfast audit --action keyspace.delete --json`;
     throw new HoldfastError('HF_NOT_FOUND', { detail, cause });
   });
-  for (let waits = 0; ; waits++) {
+  for (let hasWaited = false; ; hasWaited = true) {
     const { versions, hasValue, hasLog } = await search(world, options);
     const latest = versions.at(0);
     const isCurrent = present.found
       ? (latest?.revision ?? 0) >= present.revision
       : latest !== undefined && !hasValue;
     if (isCurrent) return versions;
-    if (hasLog && waits < LOG_WAITS.count) {
-      await sleep(world.clock, LOG_WAITS.ms);
+    if (hasLog && !hasWaited) {
+      // Even an unknown key can have been written and deleted after the end of the log.
+      const scan = { ...get, kind: OpKind.scan, endKey: keySuccessor(get.key), keysOnly: true, pinned: true };
+      await awaitLog(world, (await execute(world, scan, signal)).revision, LOG_LAG_MS_MAX, signal);
       continue;
     }
     const subject = `${JSON.stringify(key)} in ${keyspace}`;
     const missing =
       present.found || latest !== undefined
         ? `the backups and the log do not have the latest change of ${subject}: check that the log backup runs`
-        : `neither the cluster nor its backups have ${subject}: check the key. ${IF_DELETED}`;
+        : `neither the cluster nor its backups have ${subject}: check the key`;
     const detail = hasLog
       ? missing
       : 'the backups have only single moments, because the log backup is off: restore one of those';
@@ -90,9 +90,17 @@ async function search(
   const withValue = new Set<number>();
   // The log of an idle cluster can be without segments.
   let hasLog = (await readIdleTime(world, signal)) !== undefined;
-  /** What was read last: from which revision on, and the revision of the key in its complete backup; 0: it has no value. */
+  /**
+   * What was read last: from which revision on, whether the keyspace was deleted at that one, and the revision of the key in its
+   * complete backup; 0: it has no value.
+   */
   let later:
-    | { readonly from: number; readonly identity: string; readonly origin: number; readonly revision: number }
+    | {
+        readonly from: number;
+        readonly isDeleted: boolean;
+        readonly identity: string;
+        readonly revision: number;
+      }
     | undefined;
   const add = (revision: number, change: KeyVersion['change'], value?: Uint8Array): void => {
     if (countSince(revision) >= limit) return;
@@ -105,15 +113,15 @@ async function search(
     hasLog ||= open.chain.at(-1)?.id !== open.backup.id;
     const { keyspaces } = await systemRowsAt(world, open.chain, open.revision, signal);
     const record = keyspaces.find(({ name }) => name === keyspace);
-    if (record !== undefined && record.replication !== 'raft')
+    const isStrong = record?.replication === 'raft';
+    if (record !== undefined && !isStrong && later === undefined)
       throw new HoldfastError('HF_UNSUPPORTED', { detail: 'a leaderless keyspace has no history' });
-    if (record === undefined) throw new HoldfastError('HF_NOT_FOUND');
-    const { id, origin = id, replacedAt = 0 } = record;
-    // A keyspace that was created again begins another history.
-    if (origin !== (later?.origin ?? origin)) throw new HoldfastError('HF_NOT_FOUND');
+    const replacedAt = (isStrong && record.replacedAt) || 0;
     if (replacedAt > backup.revision) add(replacedAt, 'restore');
     let [last, first] = [undefined as number | undefined, 0];
-    for await (const { revision, value } of readVersions(world, open, id, key, signal)) {
+    for await (const { revision, value } of isStrong
+      ? readVersions(world, open, record.id, key, signal)
+      : []) {
       last ??= value === undefined ? 0 : revision;
       if (revision <= backup.revision && value !== undefined) first ||= revision;
       // Earlier versions are those of the staging keyspace, which no client has seen.
@@ -123,17 +131,15 @@ async function search(
       }
       add(revision, value === undefined ? 'delete' : 'put', value);
     }
+    if (later?.isDeleted === true && (last ?? 0) > 0) add(later.from, 'delete');
     // A recovery gives the cluster another identity.
     if (later !== undefined && later.identity !== backup.identity) {
       const isLost = later.revision <= open.revision && later.revision !== (last ?? 0);
       if (isLost) add(open.revision + 1, 'lost');
     }
-    later = {
-      from: Math.max(backup.revision, replacedAt),
-      identity: backup.identity,
-      origin,
-      revision: first,
-    };
+    const deletedAt = await findDeletion(world, open, keyspace, signal);
+    const from = Math.max(backup.revision, replacedAt, deletedAt);
+    later = { from, isDeleted: from === deletedAt, identity: backup.identity, revision: first };
   };
   const countSince = (revision: number): number => [...found.keys()].filter((one) => one > revision).length;
   for (let backups = 0; backups < BACKUPS_READ_MAX; backups++) {
@@ -143,12 +149,34 @@ async function search(
     try {
       await useBackup(world, wanted, read);
     } catch (error) {
-      if (!hasCode(error, 'HF_NOT_FOUND') || (backups === 0 && error.detail !== undefined)) throw error;
+      if (!hasCode(error, 'HF_NOT_FOUND') || backups === 0) throw error;
       break;
     }
   }
   const versions = [...found.values()].sort((a, b) => b.revision - a.revision).slice(0, limit);
   return { versions, hasValue: withValue.has(versions.at(0)?.revision ?? 0), hasLog };
+}
+
+/** The revision at which a keyspace with this name was last deleted, and not replaced by a restore; 0 if the backup has none. */
+async function findDeletion(
+  world: BackupWorld,
+  open: OpenBackup,
+  name: string,
+  signal: TaskOptions['signal'],
+): Promise<number> {
+  let deletedAt = 0;
+  for await (const { revision, value } of readVersions(
+    world,
+    open,
+    SYSTEM_KEYSPACE_ID,
+    `keyspace/${name}`,
+    signal,
+  )) {
+    const record = value && decodeKeyspaceRecord(value);
+    if (record?.state === 'active' && deletedAt > 0) return deletedAt;
+    deletedAt = record?.state === 'active' || record?.successor !== undefined ? 0 : revision;
+  }
+  return 0;
 }
 
 /** The versions of a key up to the revision of a backup, the latest first. A value is valid until the next one. */

@@ -1,7 +1,7 @@
-import { isKeyspaceName, type KeyspaceRecord } from '@holdfast/catalog';
+import { governanceKey, isKeyspaceName, type KeyspaceRecord } from '@holdfast/catalog';
 import type { KeyspaceInfo } from '@holdfast/client';
-import { EMPTY_BYTES, fromHex, type KeyspaceId, toHex, utf8 } from '@holdfast/io';
-import { isMigratedSince } from '@holdfast/migrate';
+import { EMPTY_BYTES, equalBytes, fromHex, type KeyspaceId, toHex, utf8 } from '@holdfast/io';
+import { isMigratedSince, mayHaveLostMigrations } from '@holdfast/migrate';
 import {
   hasCode,
   HoldfastError,
@@ -13,6 +13,7 @@ import {
 } from '@holdfast/wire';
 import type { BackupInfo } from './backup-info.ts';
 import { withClusterTime } from './cluster/cluster-time.ts';
+import { isOwnMarker } from './cluster/history-marker.ts';
 import { readIdentity } from './cluster/identity.ts';
 import { mergeReplicas } from './cluster/leaderless-rows.ts';
 import { isEmpty, ClusterRestore } from './cluster/cluster-restore.ts';
@@ -50,7 +51,7 @@ import {
 } from './restore/restore-request.ts';
 import { RestoredCompanion } from './restore/restored-companion.ts';
 import { backedUpIndexes, buildIndexes, currentIndexes, hasClaims } from './restore/restored-indexes.ts';
-import { currentSchema, restoreSchema } from './restore/restored-schemas.ts';
+import { checkRestoredRows, currentSchema, restoreSchema } from './restore/restored-schemas.ts';
 import { createStaging, removeStaging, copySettings, stagingName } from './restore/staging.ts';
 import { TouchedKeys } from './restore/touched-keys.ts';
 import { listUnfinishedJobs } from './restore/unfinished-jobs.ts';
@@ -72,7 +73,7 @@ export interface RestoredBackup {
   readonly revision: number;
   /** The revision of the backup whose state was restored. */
   readonly asOf: number;
-  /** Only of a dry run. */
+  /** Compared with the rows at the start. Only of a dry run, and of the first attempt to overwrite or roll back a strong keyspace. */
   readonly changes?: RestoreChanges | undefined;
   /** Only of a dry run: sentences about the indexes, the schema, the feeds and the migrations that the restore would affect. */
   readonly effects?: readonly string[] | undefined;
@@ -150,7 +151,8 @@ class RestoreRun {
   readonly #revision: number;
   readonly #from: RestoreCheckpoint | undefined;
   readonly #id: string;
-  #sourceId = 0;
+  /** Of a part: its keyspace in the backup, and the record of the migrations that governed it. */
+  #source: (KeyspaceRecord & { readonly governance: Uint8Array | undefined }) | undefined;
   #targetId: number | undefined;
   /** The caller has a checkpoint. */
   #isResumable: boolean;
@@ -264,7 +266,8 @@ class RestoreRun {
     }
     const selection = await this.#selection(source, utf8(prefix));
     const target = await this.#target(to);
-    this.#sourceId = source.id;
+    const governance = system.governance.find(({ key }) => equalBytes(key, utf8(governanceKey(keyspace))));
+    this.#source = { ...source, governance: governance?.value };
     this.#targetId = this.#from?.target ?? target?.id ?? 0;
     if (target !== undefined && target.id !== this.#targetId && target.id !== this.#from?.into) {
       const detail = `${to} has been replaced since the interrupted attempt, which may have taken effect: begin a new restore if you still want it`;
@@ -278,8 +281,16 @@ class RestoreRun {
     const found = returns ? await RestoredCompanion.find(world, selection, system, signal) : undefined;
     const companion = target === undefined || (await found?.isMissingIn(target)) ? found : undefined;
     await companion?.checkFormat();
-    if (this.#options.dryRun === true) {
-      this.changes = await previewChanges(world, selection, target, mode, signal);
+    const { dryRun = false } = this.#options;
+    if (dryRun || (target !== undefined && mode !== 'add' && this.#from === undefined))
+      this.changes = await previewChanges(world, selection, target, mode, dryRun, signal).catch(
+        (error: unknown) => {
+          // A restore is the remedy for rows that cannot be read, so it does without their counts.
+          if (dryRun || !(error instanceof HoldfastError)) throw error;
+          return undefined;
+        },
+      );
+    if (dryRun) {
       if (target?.replication === 'raft')
         this.effects = [
           ...(await previewEffects(world, selection, system, { target, mode }, signal)),
@@ -410,7 +421,10 @@ class RestoreRun {
         target.id as KeyspaceId,
         this.#id,
         { signal, onBlock: this.#count },
-        () => this.#record(target, 0),
+        async () => {
+          await checkRestoredRows(this.#world, selection, target, signal);
+          await this.#record(target, 0);
+        },
       );
     for await (const block of selectedBlocks(this.#world, selection, undefined, signal)) this.#count(block);
     return earlier.revision;
@@ -531,17 +545,21 @@ class RestoreRun {
   }
 
   /** Whether the rows come from the past of this very keyspace, and no migration has changed it since. */
-  async #keepsMigratedState({ name, id, origin = id }: KeyspaceInfo): Promise<boolean> {
-    const [world, { signal, part }] = [this.#world, this.#options];
-    const isOwnPast = name === part?.keyspace && origin <= this.#sourceId && this.#sourceId <= id;
+  async #keepsMigratedState({ name, id, origin = id, restoredAt }: KeyspaceInfo): Promise<boolean> {
+    const [world, source, { signal }] = [this.#world, this.#source, this.#options];
+    if (name !== source?.name || source.id < origin || source.id > id) return false;
+    if (await retrying(world, signal, () => isMigratedSince(world.client, name, this.#revision)))
+      return false;
+    if (await this.#hasSameIdentity()) return true;
+    // A backup from before a recovery can have migrations and restores that the cluster has forgotten.
     return (
-      isOwnPast &&
-      (await this.#isOwnBackup()) &&
-      !(await retrying(world, signal, () => isMigratedSince(world.client, name, this.#revision)))
+      source.restoredAt === restoredAt &&
+      (await isOwnMarker(world, this.#chain[0].marker, signal)) &&
+      !(await retrying(world, signal, () => mayHaveLostMigrations(world.client, name, source.governance)))
     );
   }
 
-  async #isOwnBackup(): Promise<boolean> {
+  async #hasSameIdentity(): Promise<boolean> {
     return this.#chain[0].identity === (await readIdentity(this.#world, this.#options.signal));
   }
 
@@ -661,7 +679,7 @@ class RestoreRun {
     const { signal } = this.#options;
     const source = selection.keyspace;
     if (name !== source.name || heir.replication !== 'raft') return;
-    const isSame = heir.id === source.id && (await this.#isOwnBackup());
+    const isSame = heir.id === source.id && (await this.#hasSameIdentity());
     if (!isSame)
       await InheritedRecords.copyFromBackup(this.#world, selection, new Map([[source.id, heir.id]]), signal);
   }

@@ -5,7 +5,7 @@
  */
 import { decodeKeyspaceRecord, governanceKey, KEYSPACE_RECORDS, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
 import { type KeyspaceInfo, readInterval } from '@holdfast/client';
-import { base64Url, keyspaceId, pureKernels, toHex, utf8 } from '@holdfast/io';
+import { base64Url, decodeJsonObject, keyspaceId, pureKernels, toHex, utf8 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { Checkpoint, type Effects, isUnchangedSince, putJson } from '@holdfast/transactions';
 import type { MigrationRecord } from './history.ts';
@@ -75,6 +75,12 @@ export class Governance {
   /** The keyspaces of the records of all histories that have a claim. */
   get histories(): ReadonlySet<string> {
     return new Set(this.#claims.map(({ history }) => history));
+  }
+
+  /** @param value an earlier version of the record; undefined: there was none */
+  equals(value: Uint8Array | undefined): boolean {
+    if (value === undefined) return this.#claims.length === 0;
+    return JSON.stringify(decodeJsonObject(value)) === JSON.stringify({ claims: this.#claims });
   }
 
   /** Whether the caller may write all keys of the keyspace. */

@@ -6,5 +6,5 @@ export { listMigrations, migrate } from './migrate.ts';
 export type { MigrateOptions } from './migrate-options.ts';
 export type { MigrationClient } from './migration-client.ts';
 export { type Migration, readMigrations, readMigrationsInSteps } from './migration-files.ts';
-export { isMigratedSince, readRecords } from './records.ts';
+export { isMigratedSince, mayHaveLostMigrations, readRecords } from './records.ts';
 export { resolveMigrations } from './resolve.ts';

@@ -145,6 +145,25 @@ export async function isMigratedSince(
   }
 }
 
+/**
+ * Whether a backup from before a recovery can have effects of migrations whose records the recovery has lost. The batches of a statement
+ * do not change the claims, so an incomplete statement always counts.
+ *
+ * @param saved the record that governs the keyspace in the backup
+ */
+export async function mayHaveLostMigrations(
+  client: MigrationClient,
+  name: string,
+  saved: Uint8Array | undefined,
+): Promise<boolean> {
+  const governance = await Governance.read(client, name);
+  if (!governance.equals(saved)) return true;
+  for (const history of governance.histories)
+    for (const [{ statements }] of await readRecords(client, history))
+      if (statements.some(({ keyspace, state }) => keyspace === name && state === 'begun')) return true;
+  return false;
+}
+
 function parseRow(value: Uint8Array): object | undefined {
   try {
     const row: unknown = JSON.parse(decodeUtf8(value) ?? '');

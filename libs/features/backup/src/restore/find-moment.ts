@@ -1,7 +1,6 @@
-import { sleep } from '@holdfast/io';
 import { readIdentity } from '../cluster/identity.ts';
 import { revisionAt, revisionToMs } from '../format/moment.ts';
-import { LOG_WAITS } from '../key-versions.ts';
+import { awaitLog, LOG_LAG_MS_MAX } from '../log/await-log.ts';
 import { readIdleTime } from '../log/idle-log.ts';
 import { listSegments } from '../log/segments.ts';
 import type { BackupWorld } from '../task.ts';
@@ -18,14 +17,9 @@ export async function findMoment(
   if (revision === undefined) return undefined;
   const identity = (backup ?? fromCluster) === undefined ? await readIdentity(world, signal) : undefined;
   if (identity === undefined) return revision;
-  for (;;) {
-    const idle = await readIdleTime(world, signal);
-    if (idle?.identity === identity && idle.after < revision && revision <= idle.revision) return idle.after;
-    const ageMs = world.clock.wallMs() - revisionToMs(revision);
-    if (ageMs < 0 || ageMs > LOG_WAITS.count * LOG_WAITS.ms) return revision;
-    const log = await listSegments(world.objects, identity, signal);
-    const isOff = log.length === 0 && idle === undefined;
-    if (isOff || log.some((segment) => segment.revision >= revision)) return revision;
-    await sleep(world.clock, LOG_WAITS.ms);
-  }
+  const ageMs = world.clock.wallMs() - revisionToMs(revision);
+  const isOn =
+    (await readIdleTime(world, signal)) !== undefined ||
+    (await listSegments(world.objects, identity, signal)).length > 0;
+  return awaitLog(world, revision, isOn && ageMs >= 0 ? LOG_LAG_MS_MAX - ageMs : 0, signal);
 }

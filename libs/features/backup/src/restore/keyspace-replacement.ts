@@ -63,8 +63,7 @@ export class KeyspaceReplacement {
     // Only the rows of the backup must satisfy the schema. Kept rows can be older than it, so it is set after the last of them.
     const schema = (await currentSchema(world, id, signal))?.source;
     const owner = { id: this.#staging.id, name, schema };
-    if (schema !== undefined || this.#target.table !== undefined)
-      await checkRestoredRows(world, owner.id, schema ?? 'true', signal);
+    await checkRestoredRows(world, this.#selection, this.#target, signal);
     await this.#holding(async (hold) => {
       await this.#copy(hold, true);
       const indexes = await currentIndexes(world, id as KeyspaceId, signal);

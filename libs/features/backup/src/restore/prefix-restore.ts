@@ -6,12 +6,10 @@ import type { BackupWorld, TaskOptions } from '../task.ts';
 import type { BackedUpRows } from './backed-up-rows.ts';
 import { ChangeWriter } from './change-writer.ts';
 import type { RestoreMode } from './restore-request.ts';
-import { checkRestoredRows, currentSchema } from './restored-schemas.ts';
+import { checkRestoredRows } from './restored-schemas.ts';
 import { isSameValue, listRowChanges, type RowChange } from './row-changes.ts';
-import { createStaging, removeStaging, stagingName } from './staging.ts';
 import type { TouchedKeys } from './touched-keys.ts';
 import { type Handover, listExchanging, UniqueChanges } from './unique-changes.ts';
-import { writeRows } from './write-rows.ts';
 
 /**
  * Returns the rows of one prefix of a strong keyspace in use to their state in a backup, with ordinary transactions (ADR 0081). Every
@@ -58,33 +56,11 @@ export class PrefixRestore {
         'this restore of a prefix needs the new formats: run holdfast cluster finalize first, or restore into another keyspace';
       throw new HoldfastError('HF_UNSUPPORTED', { detail });
     }
-    if (!isResumed) await this.#checkSchema();
+    if (!isResumed) await checkRestoredRows(world, this.#selection, this.#target, signal);
     const handovers: (readonly Handover[])[] = [];
     for (const index of await UniqueChanges.list(world, this.#target.id as KeyspaceId, signal))
       handovers.push(await index.check(() => this.#listChanges(), !isResumed));
     this.#exchanging = listExchanging(handovers.flat());
-  }
-
-  /** The nodes check the rows, in a staging keyspace that has only those of the prefix. */
-  async #checkSchema(): Promise<void> {
-    const [world, signal] = [this.#world, this.#options.signal];
-    const { id, name, table, owner } = this.#target;
-    const schema = (await currentSchema(world, id, signal))?.source;
-    if (schema === undefined && table === undefined) return;
-    const staging = await createStaging(
-      world,
-      stagingName('restore', name),
-      'restore',
-      { table, owner },
-      signal,
-    );
-    try {
-      await writeRows(world, this.#selection, staging, { signal, onBlock: () => undefined });
-      await checkRestoredRows(world, staging.id, schema ?? 'true', signal);
-    } finally {
-      // If this fails, the next restore into the keyspace removes it.
-      await removeStaging(world, staging).catch(() => undefined);
-    }
   }
 
   /**

@@ -18,7 +18,7 @@ export interface RestoreBackupOptions extends BackupChoice {
   readonly before?: number | undefined;
   /** The `asOf` of a dry run. It takes precedence over the three options above. */
   readonly revision?: number | undefined;
-  /** Make the checks that need no write, change nothing, and return the `changes` of a part. */
+  /** Check the restore, also against the schema and the unique indexes, and return its `changes` and `effects` without writing a row. */
   readonly dryRun?: boolean | undefined;
   /** Restore a part into a cluster in use. Default: everything, into a new cluster. */
   readonly part?: RestoredPart | undefined;

@@ -1,9 +1,13 @@
-import { ANY_ITEM } from '@holdfast/catalog';
-import type { AbortSignalLike, SchemaInfo } from '@holdfast/client';
-import type { KeyspaceId } from '@holdfast/io';
-import { describeViolation, HoldfastError } from '@holdfast/wire';
-import { RETRY_TIMEOUT_MS } from '../cluster/retry.ts';
+import { ANY_ITEM, decodeSchemaRecord, schemaRecordKey, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import type { AbortSignalLike, KeyspaceInfo, SchemaInfo } from '@holdfast/client';
+import { type KeyspaceId, keyText } from '@holdfast/io';
+import { Schema } from '@holdfast/schema';
+import { describeViolation, HoldfastError, isJsonType, OpKind, StoredRowsReader } from '@holdfast/wire';
+import { execute, RETRY_TIMEOUT_MS } from '../cluster/retry.ts';
+import { readStoredValue } from '../format/stored-value.ts';
 import type { BackupWorld } from '../task.ts';
+import { type BackedUpRows, selectedRows } from './backed-up-rows.ts';
+import { quote } from './unique-changes.ts';
 
 export function currentSchema(
   { client }: BackupWorld,
@@ -27,24 +31,32 @@ export async function restoreSchema(
 }
 
 /**
- * Checks the rows of a staging keyspace against the schema that it will get, and against the key of its table.
+ * Checks rows of a backup against the present schema of a strong keyspace, and against the key of its table. It writes nothing.
  *
  * @throws HoldfastError `HF_SCHEMA_VIOLATION` for the first invalid row
  */
 export async function checkRestoredRows(
-  { client }: BackupWorld,
-  staging: number,
-  schema: string,
+  world: BackupWorld,
+  selection: BackedUpRows,
+  { id, table }: KeyspaceInfo,
   signal: AbortSignalLike | undefined,
 ): Promise<void> {
-  let after: string | undefined;
-  do {
-    const options = { schema, after, signal, deadlineMs: RETRY_TIMEOUT_MS };
-    const { violations, next } = await client.schemas.check(staging as KeyspaceId, options);
-    for (const violation of violations.slice(0, 1)) {
-      const detail = `nothing was restored, because in the row ${JSON.stringify(violation.key)} of the backup, ${describeViolation(violation)}`;
+  const get = { kind: OpKind.get, keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: schemaRecordKey(id) };
+  const record = await execute(world, get, signal);
+  const definition = record.found ? decodeSchemaRecord(record.value)?.definition : undefined;
+  if (definition === undefined && table === undefined) return;
+  const schema = Schema.compile({ ...(definition ?? ANY_ITEM), key: table?.key });
+  for await (const rows of selectedRows(world, selection, signal)) {
+    for (const row = new StoredRowsReader(rows, true); row.next();) {
+      const { contentType, value } = readStoredValue(row.value);
+      const { violation } = schema.validate(
+        isJsonType(keyText(contentType)) ? value : undefined,
+        false,
+        row.key,
+      );
+      if (violation === undefined) continue;
+      const detail = `nothing was restored, because in the row ${quote(row.key)} of the backup, ${describeViolation(violation)}`;
       throw new HoldfastError('HF_SCHEMA_VIOLATION', { detail });
     }
-    after = next;
-  } while (after !== undefined);
+  }
 }

@@ -202,6 +202,48 @@ it('lists the versions of a key across restores that have replaced its keyspace,
   await log.stop();
 });
 
+it.each(['never', 'before', 'after'])(
+  'lists the past of a key whose keyspace was created again (a backup around the creation: %s)',
+  async (backup) => {
+    const cluster = new RepositoryCluster(1);
+    const log = startLog(cluster);
+    await log.caughtUp();
+    const { keyspaces } = cluster.client;
+    const shop = cluster.client.keyspace('shop');
+    const list = (key) => cluster.run(listKeyVersions(cluster.world, { keyspace: 'shop', key, limit: 9 }));
+    const show = async (key) => (await list(key)).map(({ change, excerpt }) => excerpt ?? change);
+    await cluster.run(keyspaces.create('shop'));
+    await cluster.run(shop.setMany(Object.entries({ old: 1, both: 2 })));
+    await cluster.run(keyspaces.delete('shop'));
+    if (backup === 'before') await cluster.run(createBackup(cluster.world));
+    await cluster.run(keyspaces.create('shop'));
+    await cluster.run(shop.set('both', 3));
+    if (backup === 'after') await cluster.run(createBackup(cluster.world));
+
+    expect([await show('old'), await show('both')]).toEqual([
+      ['delete', '1'],
+      ['3', 'delete', '2'],
+    ]);
+    const [{ revision: before }] = await list('old');
+    await cluster.run(restoreBackup(cluster.world, { part: { keyspace: 'shop' }, rollback: true, before }));
+    expect((await cluster.run(shop.get('old')))?.value).toBe(1);
+    await log.stop();
+  },
+);
+
+it('reports a mistyped key as soon as the log has reached the present', async () => {
+  const cluster = new RepositoryCluster(1);
+  const log = startLog(cluster);
+  await log.caughtUp();
+  const { world } = cluster;
+  const sinceMs = world.clock.monotonicMs();
+  await expect(
+    cluster.run(listKeyVersions(world, { keyspace: 'default', key: 'typo', limit: 9 })),
+  ).rejects.toThrow('check the key');
+  expect(world.clock.monotonicMs() - sinceMs).toBeLessThan(7000);
+  await log.stop();
+});
+
 it(
   'restores any moment since the oldest backup, across merges, a killed process and retention',
   FULL_SCALE_ONLY,

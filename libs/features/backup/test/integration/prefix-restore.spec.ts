@@ -1,7 +1,7 @@
 import { createBackup, DirectoryStore, restoreBackup } from '@holdfast/backup';
 import { SimDisk } from '@holdfast/sim';
 import { BackupCluster } from '@holdfast/sim/testing/backup-cluster';
-import { OpKind } from '@holdfast/wire';
+import { HoldfastError, OpKind } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 import { readRows } from '../../testing/generated-keyspaces.ts';
 
@@ -139,6 +139,41 @@ it('changes nothing if the backup violates a later index or schema', () =>
     await expect(restore({})).rejects.toThrow('HF_SCHEMA_VIOLATION');
     expect(await read()).toEqual({});
     expect((await client.keyspaces.list()).map(({ name }) => name)).toEqual(['default', 'shop']);
+  }));
+
+it.each([
+  { part, rollback: true },
+  { part, overwrite: true },
+  { part: { keyspace: 'plain' }, overwrite: true },
+  { part: { keyspace: 'shop' }, overwrite: true },
+])('a restore and its dry run name the row that the schema refuses: %j', (options) =>
+  withShop(0, async ({ client, backups, restore }) => {
+    const { keyspace } = options.part;
+    if (keyspace === 'plain') await client.keyspaces.create(keyspace);
+    const rows = client.keyspace(keyspace);
+    await rows.setMany(Object.entries({ 'a/0': { seat: 0 }, 'a/1': {} }));
+    await createBackup(backups);
+    await rows.delete('a/1');
+    await client.schemas.set(keyspace, { required: ['seat'] });
+    for (const dryRun of [true, false])
+      await expect(restore({ ...options, dryRun })).rejects.toThrow(/HF_SCHEMA_VIOLATION.*"a\/1".*"\/seat"/);
+    // The rollback of a whole keyspace brings the schema of the backup.
+    const changes = { added: 1, replaced: 0, removed: 0 };
+    for (const dryRun of [true, false])
+      expect(await restore({ part: { keyspace }, rollback: true, dryRun })).toMatchObject({ changes });
+  }),
+);
+
+it('rolls a keyspace back without counts if its rows cannot be read', () =>
+  withShop(2, async ({ client, restore }) => {
+    const execute = client.execute.bind(client);
+    client.execute = (operation, ...rest) => {
+      if (operation.kind !== OpKind.exportRows) return execute(operation, ...rest);
+      client.execute = execute;
+      return Promise.reject(new HoldfastError('HF_CORRUPTION', { retryable: false }));
+    };
+    const { rows, changes } = await restore({ part: { keyspace: 'shop' }, rollback: true });
+    expect([rows, changes]).toEqual([2, undefined]);
   }));
 
 it('rows keep their expiry, whatever the settings of the keyspace are now', () =>

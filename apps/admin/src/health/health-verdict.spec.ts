@@ -54,6 +54,18 @@ it('counts the copies of ranges, not the nodes, to tell how many may fail', () =
   expect(verdict({ nodes }).summary).toContain('; 1 may fail');
 });
 
+it('does not advise starting the nodes that a recovery has given up', () => {
+  const reports = [{ id: 3, lostNodes: [1, 2, 9], ranges: [], security: {} }] as never;
+  const { health, findings } = verdict({ nodes: [node(1, down), node(2, down), node(3)], reports });
+  expect(health).toBe('degraded');
+  expect(findings).toEqual([
+    expect.objectContaining({
+      title: 'Nodes 1 and 2 were given up in a recovery',
+      advice: expect.stringContaining('Never start'),
+    }),
+  ]);
+});
+
 describe('the verdict on a cluster', () => {
   it('is healthy, with how many nodes may fail', () => {
     expect(verdict({})).toEqual({

@@ -31,11 +31,15 @@ export interface ClusterPicture {
 }
 
 /** The health of the cluster, with suggested actions. The console, `holdfast doctor` and the metrics all show this result. */
-export function judgeHealth(picture: ClusterPicture): Verdict {
+export function judgeHealth(seen: ClusterPicture): Verdict {
+  // The list of members has them for a while, but they count for no majority, and must not be started.
+  const lost = seen.nodes.filter(({ id }) => seen.reports.some(({ lostNodes }) => lostNodes?.includes(id)));
+  const picture = { ...seen, nodes: seen.nodes.filter((node) => !lost.includes(node)) };
   const { nodes, ranges, faults } = picture;
   const hasLeaders = ranges.every(([, leader]) => leader !== 0);
   const findings = [
     ...membersFindings(picture),
+    ...lostFindings(lost),
     ...leaderFindings(ranges),
     ...picture.reports.flatMap((report) => [...reportFindings(report, picture.atMs)]),
     ...faultFindings(faults),
@@ -100,6 +104,20 @@ function membersFindings({ nodes, ranges }: ClusterPicture): readonly Finding[] 
     advice: 'Start its process again. If its disk is lost, replace the node.',
     command: startCommand(node),
   }));
+}
+
+function lostFindings(lost: readonly NodeFigures[]): readonly Finding[] {
+  if (lost.length === 0) return [];
+  return [
+    {
+      kind: 'node-removed',
+      level: 'warning',
+      title: `${named(lost)} ${lost.length === 1 ? 'was' : 'were'} given up in a recovery`,
+      effect:
+        'The cluster removes lost nodes within a minute, unless a leaderless keyspace has no complete replica.',
+      advice: 'Never start a lost node again. Add new nodes instead.',
+    },
+  ];
 }
 
 /** Unreachable nodes are left to {@link membersFindings}, which knows what their loss means for the ranges. */

@@ -26,6 +26,7 @@ it('names a wrong clock, a link that is relayed, and one that is cut', async () 
         { id: 1, connected: true, relayedVia: 2 },
         { id: 2, connected: true },
         { id: 3, connected: false },
+        { id: 4, connected: false, state: 'leaving' },
       ],
       clockOffsetMs: -660_000,
     });

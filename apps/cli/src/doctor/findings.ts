@@ -67,6 +67,7 @@ export async function* gatewayFaults(gateway: Pick<HttpConnection, 'json'>): Asy
     .catch(() => ({}))) as {
     readonly members?: readonly {
       readonly id: number;
+      readonly state: string;
       readonly connected: boolean;
       readonly relayedVia?: number;
     }[];
@@ -74,8 +75,9 @@ export async function* gatewayFaults(gateway: Pick<HttpConnection, 'json'>): Asy
   };
   const relayed = members.flatMap(({ id, relayedVia }) => (relayedVia === undefined ? [] : [id]));
   for (const fault of findGatewayFaults('the gateway', { clockOffsetMs, relayed })) yield toFinding(fault);
-  for (const { id, connected } of members)
-    if (!connected)
+  // A node that is being removed, as after a recovery, need not run.
+  for (const { id, state, connected } of members)
+    if (!connected && state !== 'leaving')
       yield {
         ok: false,
         text: `The gateway cannot connect to node ${id}. If that node runs, see docs/operations/runbooks/link-down.md.`,

@@ -476,6 +476,7 @@ export class Node {
       machine: this.#machine,
       state: life.state,
       connected: links.filter((link) => link.connected).map((link) => link.peer),
+      lostNodes: this.self.lostNodes,
       requestsInFlight: this.#requests.inFlight,
       watches: this.#watches.watches,
       oldestLockMs: this.#transactions.oldestLockMs,

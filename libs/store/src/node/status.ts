@@ -43,6 +43,8 @@ export interface NodeStatus {
   readonly ranges: readonly RangeStatus[];
   /** Peers with an open connection. */
   readonly connected: readonly NodeId[];
+  /** The nodes that the last recovery of this directory has given up. */
+  readonly lostNodes: readonly NodeId[];
   readonly requestsInFlight: number;
   /** Watches served by this node. */
   readonly watches: number;

@@ -28,6 +28,8 @@ export const nodeReportSchema = z.object({
       httpPort: z.number().optional(),
     }),
   ),
+  /** The nodes that a recovery has given up. They stay members until their removal is complete. */
+  lostNodes: z.array(z.number()).readonly().optional(),
   requestsInFlight: z.number(),
   revision: z.number(),
   /** The disk is nearly full. */

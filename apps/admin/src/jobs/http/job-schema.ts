@@ -1,7 +1,7 @@
 import { ownerKeySchema } from '@holdfast/access';
 import { CRON_CHARS_MAX, hasSeconds, readIntervalMs } from '@holdfast/coordination';
 import { z } from 'zod';
-import { JOB_STATES, type JobRecord, progressSchema } from '../record/job-record.ts';
+import { isUntouched, JOB_STATES, type JobRecord, progressSchema } from '../record/job-record.ts';
 import type { JobSchedule } from '../scheduled-jobs.ts';
 
 const time = z.iso.datetime();
@@ -76,7 +76,7 @@ export function jobJson(job: JobRecord): JobJson {
       code: error.code,
       message: error.message,
       at: iso(error.atMs),
-      outcome: error.isUntouched === true ? 'not_applied' : undefined,
+      outcome: isUntouched(job) ? 'not_applied' : undefined,
     },
   };
 }

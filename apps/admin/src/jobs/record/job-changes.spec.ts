@@ -11,7 +11,7 @@ import {
   newJob,
   retryRequested,
 } from './job-changes.ts';
-import { JOB_ID, newJobId } from './job-record.ts';
+import { isUntouched, JOB_ID, newJobId } from './job-record.ts';
 
 const asked = {
   id: 'x',
@@ -68,16 +68,19 @@ describe('a job', () => {
     expect(failed(job, new HoldfastError('HF_INTERNAL'), 0, random).state).toBe('waiting');
   });
 
-  it('counts as not applied only if its first run was refused, and its kind can tell', () => {
+  it('counts as not applied only if all its runs were refused, and its kind can tell', () => {
+    const fail = (job, outcome, reportsOutcome = true) =>
+      failed(job, new HoldfastError('HF_CONFLICT', { outcome }), 0, random, reportsOutcome);
+    const retry = (job) => claimed(retryRequested(job, 0), 'b', 0);
     const first = claimed(waiting, 'a', 0);
-    const second = claimed(givenBack(first, 0), 'b', 0);
-    const isUntouched = (job, outcome, reportsOutcome) =>
-      failed(job, new HoldfastError('HF_CONFLICT', { outcome }), 0, random, reportsOutcome).error
-        ?.isUntouched;
-    expect(isUntouched(first, 'not_applied', true)).toBe(true);
-    expect(isUntouched(first, 'not_applied', false)).toBeUndefined();
-    expect(isUntouched(first, 'unknown', true)).toBeUndefined();
-    expect(isUntouched(second, 'not_applied', true)).toBeUndefined();
+    const refused = fail(first, 'not_applied');
+    expect(isUntouched(refused)).toBe(true);
+    expect(isUntouched(fail(retry(refused), 'not_applied'))).toBe(true);
+    expect(isUntouched(retry(refused))).toBe(false);
+    expect(isUntouched(fail(first, 'not_applied', false))).toBe(false);
+    expect(isUntouched(fail(retry(fail(first, 'unknown')), 'not_applied'))).toBe(false);
+    for (const interrupted of [first, retry(refused)])
+      expect(isUntouched(fail(claimed(givenBack(interrupted, 0), 'c', 0), 'not_applied'))).toBe(false);
   });
 
   it('is cancelled at once while it waits, and by its process while it runs', () => {

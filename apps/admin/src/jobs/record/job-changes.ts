@@ -54,9 +54,13 @@ export function failed(
   reportsOutcome = false,
 ): JobRecord {
   // The error says nothing about what an earlier run has done.
-  const isRefused = job.fence === 1 && thrown instanceof HoldfastError && thrown.outcome === 'not_applied';
-  const isUntouched = isRefused && reportsOutcome;
-  const error = { ...describeReason(thrown), atMs: nowMs, ...(isUntouched && { isUntouched }) };
+  const wasUntouched = (job.error?.untouchedUntil ?? 0) === job.fence - 1;
+  const isRefused = reportsOutcome && thrown instanceof HoldfastError && thrown.outcome === 'not_applied';
+  const error = {
+    ...describeReason(thrown),
+    atMs: nowMs,
+    ...(wasUntouched && isRefused && { untouchedUntil: job.fence }),
+  };
   if (isFinal(thrown) || job.attempts >= ATTEMPTS_MAX) {
     return { ...job, state: 'failed', error, endedAtMs: nowMs };
   }

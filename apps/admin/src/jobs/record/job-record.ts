@@ -43,7 +43,13 @@ export const jobRecordSchema = z.object({
   result: z.unknown().optional(),
   /** The error of the last failed attempt. */
   error: z
-    .object({ code: z.string(), message: z.string(), atMs: z.number(), isUntouched: z.boolean().optional() })
+    .object({
+      code: z.string(),
+      message: z.string(),
+      atMs: z.number(),
+      /** No claim up to the one with this fence has changed anything. */
+      untouchedUntil: z.int().optional(),
+    })
     .optional(),
   /** The process that runs the job must end it. */
   isCancelled: z.boolean().optional(),
@@ -51,6 +57,11 @@ export const jobRecordSchema = z.object({
   isPaused: z.boolean().optional(),
 });
 export type JobRecord = z.output<typeof jobRecordSchema>;
+
+/** Whether every run of the job was refused before it had changed anything. */
+export function isUntouched({ error, fence }: JobRecord): boolean {
+  return error?.untouchedUntil === fence;
+}
 
 const TIME_DIGITS = 9;
 const CHANCE_BYTES = 5;

@@ -18,8 +18,7 @@ export function describePlan(plan: RecoveryPlan): string {
       ),
     ),
     ...losses.map(
-      ({ start, end, lastWriteMs }) =>
-        `Keys from ${describeBound(start, plan)} to ${describeBound(end, plan)}: ${describeLoss(lastWriteMs)}`,
+      ({ start, end, lastWriteMs }) => `${describeSpan(start, end, plan)}: ${describeLoss(lastWriteMs)}`,
     ),
     'Other keys of strong keyspaces lose nothing, except for recent transactions that include the keys above.',
   ];
@@ -49,20 +48,32 @@ function describeLoss(lastWriteMs: number | undefined): string {
   return `${lastWriteMs === 0 ? 'any writes' : `writes after ${new Date(lastWriteMs).toISOString()}`} may be lost`;
 }
 
-/** @param bound a tree key in hexadecimal */
-function describeBound(bound: string, { keyspaces }: RecoveryPlan): string {
-  const treeKey = Buffer.from(bound, 'hex');
-  if (!isDataKey(treeKey)) return 'the end';
-  const id = decodeKeyspaceId(treeKey);
-  const key = decodeUserKey(treeKey);
-  const known = keyspaces.find((keyspace) => keyspace.id === id);
-  // Such an id is unused, or belongs to a deleted keyspace, to a unique index, or to a keyspace whose record is lost.
-  if (known === undefined && id !== 0) {
-    const [previous] = keyspaces.filter((keyspace) => keyspace.id < id).sort((a, b) => b.id - a.id);
-    return previous === undefined ? 'the start of the keyspaces' : `a point after keyspace ${previous.name}`;
-  }
-  const name = known === undefined ? 'the records of the cluster' : `keyspace ${known.name}`;
-  if (key.length === 0) return `the start of ${name}`;
+/**
+ * Names the first and the last keyspace between two tree keys in hexadecimal. The ids between those of keyspaces are unused, or belong to
+ * a unique index, a deleted keyspace, or one whose record is lost.
+ */
+function describeSpan(startHex: string, endHex: string, { keyspaces }: RecoveryPlan): string {
+  const [start, end] = [decodeBound(startHex), decodeBound(endHex)];
+  const inside = [
+    { id: 0, name: 'the records of the cluster' },
+    ...keyspaces.map(({ id, name }) => ({ id, name: `keyspace ${name}` })),
+  ]
+    .filter(({ id }) => id >= start.id && (id < end.id || (id === end.id && end.key !== undefined)))
+    .sort((a, b) => a.id - b.id);
+  const [first, last] = [inside.at(0), inside.at(-1)];
+  if (first === undefined || last === undefined)
+    return 'Keys of no known keyspace, such as the entries of a unique index';
+  const from = first.id === start.id && start.key !== undefined ? `${start.key} in` : 'the start of';
+  const to = last.id === end.id ? `${end.key} in` : 'the end of';
+  return `Keys from ${from} ${first.name} to ${to} ${last.name}`;
+}
+
+/** The key is quoted, and undefined at the start of a keyspace. */
+function decodeBound(hex: string): { readonly id: number; readonly key?: string } {
+  const treeKey = Buffer.from(hex, 'hex');
+  if (!isDataKey(treeKey)) return { id: Number.POSITIVE_INFINITY };
+  const [id, key] = [decodeKeyspaceId(treeKey), decodeUserKey(treeKey)];
+  if (key.length === 0) return { id };
   const text = decodeUtf8(key);
-  return `${text === undefined ? `0x${Buffer.from(key).toString('hex')}` : JSON.stringify(text)} in ${name}`;
+  return { id, key: text === undefined ? `0x${Buffer.from(key).toString('hex')}` : JSON.stringify(text) };
 }

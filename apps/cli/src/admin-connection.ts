@@ -22,5 +22,5 @@ export function adminOptions(command: Command): Command {
 export async function openAdmin(options: AdminOptions): Promise<HttpConnection> {
   // Loaded on demand, because `status` and `backup` mostly do without it.
   const http = await import('./http-connection.ts');
-  return new http.HttpConnection(resolveHttpTarget({ ...options, url: options.admin }));
+  return new http.HttpConnection(resolveHttpTarget({ ...options, url: options.admin }), 'the admin app');
 }

@@ -12,7 +12,9 @@ const UNTRUSTED = /unable to verify the first certificate|unable to get local is
 /** A suggestion for users of the command line. Not part of JSON output. */
 export function findHint(error: unknown): string | undefined {
   if (!(error instanceof ClusterError)) return undefined;
-  return UNTRUSTED.test(error.message)
-    ? 'A private authority is read from --ca, HOLDFAST_CA_FILE or a profile.'
-    : HINTS[error.code];
+  if (UNTRUSTED.test(error.message))
+    return 'A private authority is read from --ca, HOLDFAST_CA_FILE or a profile.';
+  if (error.status === 0 && error.message.includes('the admin app'))
+    return 'Start it, or give its address in --admin or HOLDFAST_ADMIN. "backup restore" and "backup history" work without it if you name the place of the backups.';
+  return HINTS[error.code];
 }

@@ -53,8 +53,11 @@ export class HttpConnection implements AsyncDisposable {
   readonly #agent: HttpAgent;
   readonly #token: Target['token'];
   readonly #deadlineMs: number;
+  readonly #server: string | undefined;
 
-  constructor({ url, token, https: tls, deadlineMs }: Target) {
+  /** @param server what errors call it, where that is not the gateway of the command line */
+  constructor({ url, token, https: tls, deadlineMs }: Target, server?: string) {
+    this.#server = server;
     this.#origins = splitAddresses(url).map((one) => new URL(one).origin);
     this.#agent = url.startsWith('https:')
       ? new HttpsAgent({
@@ -157,7 +160,7 @@ export class HttpConnection implements AsyncDisposable {
         if (outgoing.reusedSocket) outcome = 'unknown';
         else socket.once(isSecure ? 'secureConnect' : 'connect', () => (outcome = 'unknown'));
       });
-      outgoing.on('error', (error) => reject(unreachable(signal.reason ?? error, outcome)));
+      outgoing.on('error', (error) => reject(unreachable(signal.reason ?? error, outcome, this.#server)));
       outgoing.end(body);
     });
     const { statusCode: status = 0 } = response;
@@ -182,12 +185,12 @@ async function* readChunks(response: AsyncIterable<Buffer>, signal: AbortSignal)
   }
 }
 
-function unreachable(reason: unknown, outcome: Outcome): ClusterError {
+function unreachable(reason: unknown, outcome: Outcome, server?: string): ClusterError {
   const { message, name } = asError(reason);
   return new ClusterError({
     status: 0,
     code: 'unreachable',
-    detail: message || name,
+    detail: `${server === undefined ? '' : `${server} does not respond: `}${message || name}`,
     outcome,
     retryable: true,
   });

@@ -190,3 +190,27 @@ it.each(['run', 'start', 'gateway'])('says where the command %s is', async (name
   expect(await runCommand([name, 'node-1'], { ...silent, note: (text) => void notes.push(text) })).toBe(2);
   expect(notes[0]).toContain('npm run package -- server');
 });
+
+it.each([
+  ['api-key', 'rotate'],
+  ['api-key', 'revoke'],
+  ['job', 'show'],
+  ['keyspace', 'delete'],
+])('%s %s refuses an empty argument, as from a variable that is not set', async (...args) => {
+  const notes: string[] = [];
+  const code = await runCommand([...args, '', '--url', 'http://127.0.0.1:1'], {
+    ...silent,
+    note: (text) => void notes.push(text),
+  });
+  expect([code, notes]).toEqual([2, [expect.stringMatching(/argument '(id|name)' is empty/)]]);
+});
+
+it('says that the admin app does not respond, and how to restore without it', async () => {
+  const notes: string[] = [];
+  const code = await runCommand(['backup', 'restore', '--admin', 'http://127.0.0.1:1'], {
+    ...silent,
+    note: (text) => void notes.push(text),
+  });
+  expect(notes.join('\n')).toMatch(/the admin app does not respond.*127.0.0.1:1.*HOLDFAST_ADMIN.*place/s);
+  expect(code).toBe(69);
+});

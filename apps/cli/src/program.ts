@@ -8,6 +8,8 @@ const { version } = JSON.parse(readFileSync(new URL('../package.json', import.me
   readonly version: string;
 };
 
+const NAMING_ARGUMENTS: ReadonlySet<string> = new Set(['id', 'name', 'keyspace', 'queue']);
+
 const EXIT_CODES = `
 Exit codes: 0 success, 1 rejected, 2 invalid usage or input, 3 not found, 4 no access, 5 unknown outcome,
 69 no response, 75 temporary failure without effect.
@@ -40,7 +42,7 @@ export async function createProgram(output: Output, name?: string): Promise<Comm
 
 /**
  * Errors of usage are thrown. That includes a repeated option, of which Commander would silently use the last value, unless the option
- * takes a list or its description ends with `repeatable`.
+ * takes a list or its description ends with `repeatable`. It also includes an empty id or name, which would become the path of another route.
  */
 function makeStrict(command: Command): void {
   command.exitOverride();
@@ -52,5 +54,10 @@ function makeStrict(command: Command): void {
       if (++uses > 1) command.error(`error: option '${option.flags}' is given twice`);
     });
   }
+  command.hook('preAction', () => {
+    for (const [i, argument] of command.registeredArguments.entries())
+      if (command.args[i] === '' && NAMING_ARGUMENTS.has(argument.name()))
+        command.error(`error: argument '${argument.name()}' is empty`);
+  });
   for (const inner of command.commands) makeStrict(inner);
 }

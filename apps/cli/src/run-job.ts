@@ -1,6 +1,7 @@
 /** Starts the jobs of the admin app, and follows them. */
 import { randomUUID } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { formatCount } from '@holdfast/io';
 import { type AdminOptions, openAdmin } from './admin-connection.ts';
 import { ClusterError, EXIT } from './cluster-error.ts';
 import type { HttpConnection } from './http-connection.ts';
@@ -14,6 +15,7 @@ const POLL_MS = 300;
 export interface Job {
   readonly id: string;
   readonly kind: string;
+  readonly parameters?: { readonly dry_run?: boolean };
   readonly target: string;
   readonly state: 'waiting' | 'running' | 'done' | 'failed' | 'cancelled';
   readonly created_at: string;
@@ -125,7 +127,8 @@ export function describeFinding({ id, result }: Pick<Job, 'id' | 'result'>): str
   } = (result ?? {}) as { agrees?: boolean; invalid_rows?: number; absent?: readonly number[] };
   const details = `see holdfast job show ${id}`;
   if (agrees === false) return `the index differs from the rows: ${details}`;
-  if (invalid > 0) return `${invalid} rows violate the schema: ${details}`;
+  if (invalid > 0)
+    return `${formatCount(invalid, 'row')} ${invalid === 1 ? 'violates' : 'violate'} the schema: ${details}`;
   return absent.length > 0 ? `these nodes were not checked: ${absent.join(', ')}` : undefined;
 }
 

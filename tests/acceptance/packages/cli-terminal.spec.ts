@@ -66,8 +66,8 @@ describe('in a terminal', skipIf(!hasScript, 'needs script of util-linux'), () =
   });
 
   it.each([
-    ['import in.ndjson -k terminal', [/^line 2: /, /^1 rows/]],
-    ['export out.ndjson -k terminal', [/^1 rows/]],
+    ['import in.ndjson -k terminal', [/^line 2: /, /^1 row /]],
+    ['export out.ndjson -k terminal', [/^1 row /]],
   ])('the progress bar of `%s` leaves the messages and the result', async (line, expected) => {
     const { output, screen } = await inTerminal(line);
     expect(output).toContain('rows | ');

@@ -792,7 +792,7 @@ it('creates a keyspace with a statement, and fills it from an export of MongoDB'
   writeFileSync(file('sales.json'), '{"_id":{"user":"ada","day":1}}');
   expect((await run(...given, '--format', 'mongodb')).err).toContain('--key _id.user,_id.day');
   expect((await run(...given, '--format', 'mongodb', '--key', '_id.user,_id.day')).out).toBe(
-    '1 rows written\n',
+    '1 row written\n',
   );
 });
 

@@ -164,19 +164,22 @@ describe('jobs', () => {
     expect(await succeed(`${restore} --dry-run`)).toMatch(/would add 1 row, replace 0 and remove 0\.\n$/);
     expect(await holdfast(restore)).toEqual({
       code: 0,
-      out: '1 row restored\n',
+      out: '1 row restored\nThe restore has added 1 row, replaced 0 and removed 0.\n',
       err: expect.stringMatching(state),
     });
+    expect(await succeed('job list --kind restore --limit 2')).toMatch(
+      / restore +restore\/undone .*\n.* restore \(dry run\) +restore\/undone /,
+    );
 
     const refused = await runJob('restore', { keyspace: 'undone' });
     expect(refused).toMatchObject({
       state: 'failed',
       error: { code: 'HF_CONFLICT', outcome: 'not_applied' },
     });
-    // The error of a retry says nothing about the first run.
     expect((await holdfast(`job retry ${refused.id}`)).code).toBe(1);
-    expect(await cluster.call(cluster.adminUrl, 'GET', `/v1/jobs/${refused.id}`)).not.toHaveProperty(
+    expect(await cluster.call(cluster.adminUrl, 'GET', `/v1/jobs/${refused.id}`)).toHaveProperty(
       'error.outcome',
+      'not_applied',
     );
   });
 

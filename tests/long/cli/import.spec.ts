@@ -90,9 +90,7 @@ describe.each([
       err: '',
     });
     const rows = [{ key: 'a', text: 'imported' }];
-    expect((await holdfast('import', createFile('whole', rows), '-k', keyspace)).out).toBe(
-      '1 rows written\n',
-    );
+    expect((await holdfast('import', createFile('whole', rows), '-k', keyspace)).out).toBe('1 row written\n');
     expect((await holdfast('import', createFile('whole', rows), '-k', keyspace)).err).toContain(
       '--overwrite',
     );
@@ -177,7 +175,7 @@ describe.each([
     createWriteStream(path).end(
       gzipSync(['first', 'second'].map((text) => `{"key":"twice","text":"${text}"}\n`).join('')),
     );
-    expect(await ended).toMatchObject({ code: 1, out: '1 rows written, 1 refused\n' });
+    expect(await ended).toMatchObject({ code: 1, out: '1 row written, 1 refused\n' });
     expect((await holdfast('get', 'twice')).out).toBe('first');
   });
 
@@ -199,7 +197,7 @@ describe.each([
     ]);
     expect(await holdfast('import', file)).toMatchObject({
       code: 1,
-      out: '1 rows written, 1 refused, 1 expired\n',
+      out: '1 row written, 1 refused, 1 expired\n',
       err: expect.stringMatching(/line 3: .*expires_at is more than 3,650 days away/) as string,
     });
   });

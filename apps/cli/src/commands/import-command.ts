@@ -1,6 +1,6 @@
 import { appendFileSync, existsSync, statSync, writeFileSync } from 'node:fs';
 import { COLUMN_TYPES, type ColumnType, createKeyPrefix, detectImportFormat } from '@holdfast/import';
-import { formatField } from '@holdfast/io';
+import { formatCount, formatField } from '@holdfast/io';
 import { createDefinition, Schema } from '@holdfast/schema';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { EXIT } from '../cluster-error.ts';
@@ -226,8 +226,9 @@ async function importFiles(files: readonly string[], options: ImportOptions, out
       ...(omitted > 0 && { omitted }),
       ...(typesByName && { types: typesByName }),
     });
-  else if (options.dryRun === true) output.line(`${rows} rows read${others.join('')}; nothing was written`);
-  else output.line(`${written} rows written${others.join('')}`);
+  else if (options.dryRun === true)
+    output.line(`${formatCount(rows, 'row')} read${others.join('')}; nothing was written`);
+  else output.line(`${formatCount(written, 'row')} written${others.join('')}`);
   refusals.finish();
 }
 

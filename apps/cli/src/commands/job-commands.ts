@@ -134,7 +134,7 @@ function formatTable(jobs: readonly Job[]): string {
     ['id', 'kind', 'target', 'state', 'progress', 'attempts', 'created', 'owner'],
     jobs.map((job) => [
       job.id,
-      job.kind,
+      job.parameters?.dry_run === true ? `${job.kind} (dry run)` : job.kind,
       job.target,
       job.state,
       formatProgress(job),

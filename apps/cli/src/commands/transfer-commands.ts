@@ -9,7 +9,7 @@ import {
   writeFileSync,
 } from 'node:fs';
 import { detectFormat, type Format, FORMATS } from '@holdfast/import';
-import { equalBytes } from '@holdfast/io';
+import { equalBytes, formatCount } from '@holdfast/io';
 import { type Command, Option } from 'commander';
 import { connectionOptions, type ConnectionOptions, isGateway } from '../connection.ts';
 import { HttpConnection } from '../http-connection.ts';
@@ -192,7 +192,7 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
     );
   if (standard) return;
   if (json) output.json({ rows, ...(leased > 0 && { omitted: leased }) });
-  else output.line(`${rows} rows written to ${file}`);
+  else output.line(`${formatCount(rows, 'row')} written to ${file}`);
 }
 
 async function copyFromGateway(

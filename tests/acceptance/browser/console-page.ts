@@ -69,6 +69,12 @@ export class ConsolePage {
     await this.press(button, question);
   }
 
+  /** Submits the editor of a row in a keyspace where the last write wins. */
+  async overwrite(): Promise<void> {
+    await this.press('Overwrite …');
+    await this.press('Overwrite whatever is stored', this.dialog);
+  }
+
   /** Checks what is on display with all default rules of axe-core, and that the page does not scroll sideways. */
   async expectAccessible(): Promise<void> {
     const { page } = this;

@@ -96,7 +96,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await tab.press('Insert row');
     await tab.page.getByLabel('Key', { exact: true }).fill('ada');
     await tab.page.getByRole('textbox', { name: 'Value' }).fill(ADA);
-    await tab.press('Save');
+    await tab.overwrite();
     await becomes('keyspaces/carts/keys/ada', ADA);
     await tab.open('?view=data&keyspace=carts&key=ada');
     await tab.press('Delete …');
@@ -672,7 +672,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await within.open(`?view=data&keyspace=${keyspace}&key=${key}`);
     await within.page.getByRole('button', { name: 'Edit' }).first().click();
     await replaceText(within.page.getByRole('textbox', { name: 'Value', exact: true }), text);
-    await within.press('Save');
+    await (keyspace === 'leaderless' ? within.overwrite() : within.press('Save'));
     await within.page.getByRole('form', { name: 'Edit' }).waitFor({ state: 'detached' });
   }
 
@@ -712,10 +712,10 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await tab.press('Edit');
     await replaceText(tab.page.getByRole('textbox', { name: 'Value', exact: true }), '2');
     await api('DELETE', path);
-    await tab.press('Save');
+    await tab.overwrite();
     await tab.seen('there is no expiry to keep');
     await api('PUT', `${path}?ttl=never`, '3');
-    await tab.press('Save');
+    await tab.overwrite();
     await tab.press('Replace it with mine');
     await becomes(path, '2');
     expect((await rowsOf('leaderless', 'fleeting'))[0]?.expires_at).toBeUndefined();
@@ -758,7 +758,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await api('DELETE', 'keyspaces/leaderless?confirm=leaderless');
     await api('POST', 'keyspaces', { name: 'leaderless', replication: { mode: 'leaderless', write: 3 } });
     await api('PUT', 'keyspaces/leaderless/keys/fleeting', '4');
-    await tab.press('Save');
+    await tab.overwrite();
     await tab.seen('Not saved: The keyspace leaderless has been created, deleted or replaced meanwhile.');
     expect(await read('keyspaces/leaderless/keys/fleeting')).toBe('4');
   });
@@ -786,6 +786,20 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     await tab.confirm('Delete ada?', 'Delete');
     await shown.getByText('unseen').waitFor();
     expect(await values()).toEqual(['unseen']);
+  });
+
+  it('replaces no concurrent value of a successor, which it has not shown', async () => {
+    await tab.open('?view=data&keyspace=lists&key=ada');
+    await pressAndPin('Read again');
+    await tab.press('Edit');
+    await api('DELETE', 'keyspaces/lists?confirm=lists');
+    const replication = { mode: 'leaderless', values: 'concurrent', write: 3 };
+    await api('POST', 'keyspaces', { name: 'lists', replication });
+    await api('PUT', 'keyspaces/lists/keys/ada', '"successor"');
+    await tab.press('Save');
+    await tab.seen('replaced meanwhile');
+    await tab.press('Save');
+    await tab.seen('This key has 2 concurrent values.');
   });
 
   it('does not offer to overwrite a counter', async () => {

@@ -118,21 +118,69 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await stored('cell').toEqual({ a: 12, b: 3 });
     });
 
-    it('merges an edit in a leaderless keyspace, and shows its conflicts', async () => {
+    it('writes to a keyspace where the last write wins only as a confirmed replacement', async () => {
       const name = `${keyspace}-leaderless`;
       const row = `keyspaces/${name}/keys/k`;
-      await api('POST', 'keyspaces', { name, replication: { mode: 'leaderless' } });
+      await api('POST', 'keyspaces', { name, replication: { mode: 'leaderless', write: 3 } });
       await api('PUT', row, { a: 1, b: 1, c: 1 });
       await tab.open(`?view=data&keyspace=${name}&key=k`);
       await tab.press('Edit');
       await field('a').fill('2');
       await field('c').fill('2');
+      expect(await tab.page.getByRole('button', { name: 'Save' }).count()).toBe(0);
+      await tab.page.keyboard.press('Enter');
+      await expectInView(tab.dialog.getByText('is lost without a warning'));
+      await tab.press('Cancel', tab.dialog);
+      expect(await api('GET', row)).toEqual({ a: 1, b: 1, c: 1 });
       await api('PUT', row, { a: 1, b: 3, c: 3 });
-      await tab.press('Save');
+      await tab.overwrite();
       await expectInView(conflict());
       await tab.press('Keep the stored value');
       await eventually(() => api('GET', row)).toEqual({ a: 2, b: 3, c: 3 });
     });
+
+    it('keeps a concurrent value that arrives just before its write', async () => {
+      const name = `${keyspace}-siblings`;
+      const replication = { mode: 'leaderless', values: 'concurrent', write: 3 };
+      await api('POST', 'keyspaces', { name, replication });
+      await api('PUT', `keyspaces/${name}/keys/k`, { a: 1 });
+      await tab.open(`?view=data&keyspace=${name}&key=k`);
+      await tab.press('Edit');
+      await field('a').fill('2');
+      await tab.page.route('**/keys/k*', async (route) => {
+        if (route.request().method() === 'PUT') await api('PUT', `keyspaces/${name}/keys/k`, { a: 3 });
+        await route.continue();
+      });
+      await tab.press('Save');
+      await tab.seen('This key has 2 concurrent values.');
+    });
+
+    it.each(['row', 'cell', 'schema', 'form'])(
+      'reports a rollback under the draft of a %s once, and then saves it',
+      async (kind) => {
+        const name = `${keyspace}-rolled-${kind}`;
+        const row = `keyspaces/${name}/keys/k`;
+        await api('POST', 'keyspaces', { name });
+        await api('PUT', row, { a: 11, b: 1 });
+        await runJob('backup');
+        await api('PUT', row, { a: 11, b: 2 });
+        const view = kind === 'row' ? 'data&key=k' : kind === 'cell' ? 'data' : 'keyspaces';
+        await tab.open(`?view=${view}&keyspace=${name}`);
+        if (kind === 'row') await tab.press('Edit');
+        if (kind === 'cell') await tab.page.getByRole('gridcell', { name: '11', exact: true }).dblclick();
+        if (kind === 'form') await tab.press('Edit settings');
+        if (kind === 'schema') {
+          await tab.press('Add a schema');
+          await replaceText(tab.page.getByRole('textbox', { name: 'JSON Schema' }), '{"required":["a"]}');
+        } else if (kind !== 'form') await field('a').fill('12');
+        await runJob('restore', { keyspace: name, rollback: true });
+        await tab.press('Save');
+        await expectInView(alert('replaced meanwhile'));
+        await tab.press('Save');
+        await tab.page.getByRole('button', { name: /^Sav/ }).waitFor({ state: 'detached' });
+        await eventually(() => api('GET', row)).toEqual({ a: view === 'keyspaces' ? 11 : 12, b: 1 });
+      },
+    );
 
     it.each(['row', 'cell'])(
       'keeps the draft of a %s across a new sign-in, and hides it until then',

@@ -1,5 +1,5 @@
 import { useSignal } from '@preact/signals';
-import { useMemo, useRef } from 'preact/hooks';
+import { useRef } from 'preact/hooks';
 import {
   describeChangeError,
   describeError,
@@ -8,7 +8,7 @@ import {
   type Violation,
 } from '../api/request.ts';
 import { changes } from '../api/resource.ts';
-import { rememberKeyspaces } from '../keyspaces/keyspaces.ts';
+import { useKeyspaceCheck } from '../keyspaces/keyspaces.ts';
 import { useFreeze } from '../parts/freeze.ts';
 import { setMember } from '../parts/json-text.ts';
 import { useProblem } from '../parts/late-problems.tsx';
@@ -46,7 +46,7 @@ export function CellEditor({ keyspace, cell, onClose }: CellEditorProps) {
   const conflicts = useSignal<readonly Conflict[]>([]);
   const violation = useSignal<Violation | undefined>(undefined);
   const problem = useProblem(`${keyspace}/${shownKey(key)}`, json.value);
-  const checkKeyspace = useMemo(() => rememberKeyspaces(keyspace), []);
+  const checkKeyspace = useKeyspaceCheck(keyspace);
   const isBusy = useSignal(false);
   const isSent = useSignal(false);
   const freeze = useFreeze(isBusy.value);

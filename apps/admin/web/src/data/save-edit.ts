@@ -27,7 +27,8 @@ export function toVersion({ bytes, contentType, revision }: StoredValue): Versio
 
 /**
  * Saves the user's changes and keeps those of other writers. In a strong keyspace, every write is conditional on the revision that it
- * was merged with. A leaderless one has no conditions, so the row is read just before it is written.
+ * was merged with. With concurrent values, its context replaces only what was shown. Where the last write wins, the row is read just before it is
+ * written, which can miss a write: the caller must have the user's consent to that.
  *
  * @returns the conflicts that have prevented it @throws RequestError
  */

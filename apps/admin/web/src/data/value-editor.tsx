@@ -16,7 +16,8 @@ import {
   findActive,
   isStrong,
   type KeyspaceCheck,
-  rememberKeyspaces,
+  ReplacedError,
+  useKeyspaceCheck,
   findValueKind,
 } from '../keyspaces/keyspaces.ts';
 import { useDraft } from '../parts/drafts.ts';
@@ -25,6 +26,7 @@ import { useFreeze } from '../parts/freeze.ts';
 import { locatePointer, splitMembers } from '../parts/json-text.ts';
 import { useProblem } from '../parts/late-problems.tsx';
 import { Problem } from '../parts/page.tsx';
+import { ask, type Question } from '../parts/question.tsx';
 import { SaveButton } from '../parts/save-button.tsx';
 import { Shell } from '../parts/shell.tsx';
 import { ConflictChoice, describeConflicts } from './conflict-choice.tsx';
@@ -43,6 +45,13 @@ const TYPES = ['application/json', 'text/plain; charset=utf-8'] as const;
 /** The remaining time of a value is known to about a second. */
 const KEPT_TTL_MS_MIN = 2000;
 
+/** No condition and no context protects other writers where the last write wins, so the user has to accept their loss. */
+const OVERWRITE: Question = {
+  title: 'Overwrite this row?',
+  text: 'In this leaderless keyspace, the last write wins. What someone else writes at about the same time, or has written to another replica, is lost without a warning.',
+  action: 'Overwrite whatever is stored',
+};
+
 interface ValueEditorProps {
   readonly keyspace: string;
   readonly fields: readonly Field[];
@@ -54,7 +63,7 @@ interface ValueEditorProps {
   readonly onEnd: () => void;
 }
 
-/** Inserts or changes a row. It keeps what other writers have changed meanwhile. */
+/** Inserts or changes a row. It keeps what other writers have changed meanwhile, or asks first if its keyspace cannot ensure that. */
 export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onEnd }: ValueEditorProps) {
   const key = useSignal(name?.text ?? '');
   const text = useSignal(
@@ -63,7 +72,7 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
   const contentType = useSignal<string>(stored?.contentType ?? TYPES[0]);
   const ttl = useSignal(stored === undefined ? '' : 'keep');
   const problem = useProblem(`${keyspace}/${shownKey(name ?? keyOfText(key.value))}`, text.value);
-  const checkKeyspace = useMemo(() => keyspaceCheck ?? rememberKeyspaces(keyspace), []);
+  const checkKeyspace = useKeyspaceCheck(keyspace, keyspaceCheck);
   const readInput = (): string => JSON.stringify([key.value, text.value, contentType.value, ttl.value]);
   const input = readInput();
   const firstInput = useRef(input).current;
@@ -102,13 +111,15 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
   /** The key of a new item of a DynamoDB table follows from its attributes. */
   const table = name === undefined ? findActive(keyspace)?.table : undefined;
   const defaultMs = defaultTtlMs(keyspace);
+  const overwrites = findValueKind(keyspace) === 'latest';
+  const context = useRef(stored?.context);
   const keepsRemainingTtl = (): boolean => ttl.value.trim() === 'keep' && !isStrong(keyspace);
   const wanted = (current = stored): NewValue => ({
     text: text.value,
     contentType: contentType.value,
     ttl: (keepsRemainingTtl() ? remainingTtl(current) : undefined) ?? ttl.value.trim(),
     ifRevision: isStrong(keyspace) ? (stored?.revision ?? '0') : undefined,
-    context: stored?.context,
+    context: context.current,
   });
   const forgetRefusal = (): void => {
     [problem.value, conflicting.value, refused.value] = ['', undefined, undefined];
@@ -125,12 +136,15 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
       if (typeof found !== 'string') return refuse(found);
       key.value = found;
     }
+    if (overwrites && resolution === undefined && !(await ask(OVERWRITE))) return;
     const written = name ?? keyOfText(key.value);
     let current = stored;
     try {
       await checkKeyspace((one) => one === keyspace);
       if (keepsRemainingTtl()) current = await readExpiring(keyspace, written, stored);
     } catch (error) {
+      // In the successor, the context would stand for values that were never shown.
+      if (error instanceof ReplacedError) context.current = undefined;
       problem.value = `Not saved: ${describeError(error)}`;
       return;
     }
@@ -248,13 +262,15 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
           </label>
         </div>
       </div>
-      {!isStrong(keyspace) && <p class="quiet-text">{describeLeaderlessWrite(keyspace, stored)}</p>}
+      {findValueKind(keyspace) === 'concurrent' && (
+        <p class="quiet-text">{describeConcurrentWrite(context.current)}</p>
+      )}
       <Problem text={problem.value} />
       {conflicting.value?.input === input && (
         <ConflictChoice conflicts={conflicting.value.conflicts} onResolve={submit} />
       )}
       <div class="buttons">
-        <SaveButton isSaving={isSaving.value} />
+        <SaveButton isSaving={isSaving.value} label={overwrites ? 'Overwrite …' : 'Save'} />
         <button
           type="button"
           disabled={isSent.value}
@@ -282,10 +298,8 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
   );
 }
 
-function describeLeaderlessWrite(keyspace: string, stored: StoredValue | undefined): string {
-  if (findValueKind(keyspace) !== 'concurrent')
-    return 'This keyspace is leaderless: a write by someone else in the very moment of saving can be replaced.';
-  return stored === undefined
+function describeConcurrentWrite(context: string | undefined): string {
+  return context === undefined
     ? 'This keyspace keeps concurrent values: saving adds this value to any that the key has.'
     : 'Saving replaces all values that were shown for this key. Values that were written since then stay.';
 }

@@ -7,7 +7,13 @@ import { changes } from '../api/resource.ts';
 import { may, maySome } from '../api/rights.ts';
 import { navigate } from '../app/address.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
-import { acceptsPuts, isStrong, type KeyspaceCheck, rememberKeyspaces } from '../keyspaces/keyspaces.ts';
+import {
+  acceptsPuts,
+  isStrong,
+  type KeyspaceCheck,
+  rememberKeyspaces,
+  ReplacedError,
+} from '../keyspaces/keyspaces.ts';
 import { bytes, duration } from '../parts/format.ts';
 import { useProblem } from '../parts/late-problems.tsx';
 import { Problem } from '../parts/page.tsx';
@@ -101,6 +107,8 @@ export function ValuePanel({ keyspace, fields, name }: ValuePanelProps) {
     try {
       await checkKeyspace?.((one) => one === keyspace);
     } catch (error) {
+      // The next attempt is about the value that is stored now.
+      if (error instanceof ReplacedError) await read();
       problem.value = `Not deleted: ${describeError(error)}`;
       return;
     }

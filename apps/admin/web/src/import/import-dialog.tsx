@@ -17,7 +17,7 @@ import { useEffect, useMemo } from 'preact/hooks';
 import { describeError } from '../api/request.ts';
 import { changes, type Resource } from '../api/resource.ts';
 import { addSampledFields, type Field } from '../data/fields.ts';
-import { findActive, findValueKind, rememberKeyspaces, isStrong } from '../keyspaces/keyspaces.ts';
+import { findActive, findValueKind, useKeyspaceCheck, isStrong } from '../keyspaces/keyspaces.ts';
 import { readSchema } from '../keyspaces/schema.ts';
 import { download } from '../parts/download.ts';
 import { bytes, quantity } from '../parts/format.ts';
@@ -129,7 +129,7 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
   const problem = useProblem(`The import of ${file.name}`);
   const stop = useMemo(() => new AbortController(), []);
   useEffect(() => () => stop.abort(), []);
-  const checkKeyspace = useMemo(() => rememberKeyspaces(keyspace), []);
+  const checkKeyspace = useKeyspaceCheck(keyspace);
   const prefix = useMemo(() => createKeyPrefix(Date.now()), []);
   const { value: reading } = csvOptions;
   const { encoding } = reading;

@@ -1,4 +1,5 @@
 import { effect, signal } from '@preact/signals';
+import { useRef } from 'preact/hooks';
 import type { Keyspace as KeyspaceShape } from '@holdfast/transport/http-api';
 import { describeError, request, RequestError } from '../api/request.ts';
 import { changes, readAll, type Resource, useResource } from '../api/resource.ts';
@@ -87,10 +88,7 @@ export class ReplacedError extends RequestError {
 
   constructor(name: string) {
     const reason = `The keyspace ${name} has been created, deleted or replaced meanwhile.`;
-    super(0, {
-      title: `${reason} Copy any input that you need, and reload the page to begin again.`,
-      outcome: 'not_applied',
-    });
+    super(0, { title: `${reason} If your change still applies, try again.`, outcome: 'not_applied' });
     this.reason = reason;
   }
 }
@@ -118,6 +116,28 @@ export function rememberKeyspaces(only?: string): KeyspaceCheck {
       ({ name }) => isNamed(name) && findId(before, name) !== findId(now, name),
     );
     if (replaced !== undefined) throw new ReplacedError(replaced.name);
+  };
+}
+
+/**
+ * {@link rememberKeyspaces} for a form. It reports a replacement once, and then remembers the successor, so that the input of the form
+ * can still be saved.
+ *
+ * @param first from an earlier moment than the opening of the form
+ */
+export function useKeyspaceCheck(only?: string, first?: KeyspaceCheck): KeyspaceCheck {
+  const check = useRef(first);
+  check.current ??= rememberKeyspaces(only);
+  return async (isNamed) => {
+    try {
+      await check.current?.(isNamed);
+    } catch (error) {
+      if (error instanceof ReplacedError) {
+        check.current = rememberKeyspaces(only);
+        changes.value++;
+      }
+      throw error;
+    }
   };
 }
 

@@ -18,7 +18,7 @@ import { Facts, Loaded, Panel, Problem } from '../parts/page.tsx';
 import { SaveButton } from '../parts/save-button.tsx';
 import { curlLine } from '../parts/shell-lines.ts';
 import { Shell } from '../parts/shell.tsx';
-import { rememberKeyspaces } from './keyspaces.ts';
+import { useKeyspaceCheck } from './keyspaces.ts';
 import {
   type CheckedRows,
   describeSchemaState,
@@ -122,7 +122,7 @@ function SchemaEditor({ keyspace, before, onClose }: SchemaEditorProps) {
   const running = useSignal<'check' | 'save' | undefined>(undefined);
   const isBusy = running.value !== undefined;
   const freeze = useFreeze(isBusy);
-  const checkKeyspace = useMemo(() => rememberKeyspaces(keyspace), []);
+  const checkKeyspace = useKeyspaceCheck(keyspace);
   const put = { method: 'PUT', headers: { 'Content-Type': 'application/json' }, body: text.value } as const;
   const run = (kind: 'check' | 'save', work: () => Promise<void>): void => {
     if (running.value !== undefined) return;

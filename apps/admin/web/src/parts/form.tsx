@@ -5,7 +5,7 @@ import { type Action, listNamedKeyspaces, perform, toCurl } from '../api/action.
 import { describeError, randomId } from '../api/request.ts';
 import { key } from '../api/session.ts';
 import { parameters } from '../app/address.ts';
-import { rememberKeyspaces } from '../keyspaces/keyspaces.ts';
+import { useKeyspaceCheck } from '../keyspaces/keyspaces.ts';
 import { FormValues } from './form-values.ts';
 import { useFreeze } from './freeze.ts';
 import { useProblem } from './late-problems.tsx';
@@ -70,7 +70,7 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
   const form = useRef<HTMLFormElement>(null);
   const values = useSignal(new FormValues());
   const problem = useProblem(title);
-  const checkKeyspace = useMemo(() => rememberKeyspaces(), []);
+  const checkKeyspace = useKeyspaceCheck();
   const isBusy = useSignal(false);
   /** Until then, closing the form prevents the request. */
   const isSent = useSignal(false);

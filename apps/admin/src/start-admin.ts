@@ -102,10 +102,12 @@ export async function startAdmin(
     now: () => clock.monotonicMs(),
   });
   const metricsTokens = new MetricsTokens(settings, log);
+  const https = new Https(settings, log);
   const webConsole = openConsole(settings, nodes, new URL('./web/', import.meta.url), {
     tokens: () => cluster.tokens(),
-    // Without either, gateways hide the names of webhooks.
-    metricsToken: () => metricsTokens.current?.[0] ?? settings.rootKey?.[0],
+    metricsToken: () => metricsTokens.current?.[0],
+    ownMetrics: [auditor, jobMetrics, ...cluster.metrics, https],
+    clock,
     queues: new QueueMonitor(client, () => clock.monotonicMs()),
     // The heatmap must also load during an outage.
     listKeyspaces: () => client.keyspaceAdmin.listAll({ deadlineMs: 1000 }),
@@ -115,10 +117,10 @@ export async function startAdmin(
       log: backupLogs.at(0),
       schedules,
       monotonicMs: () => clock.monotonicMs(),
+      wallMs: () => clock.wallMs(),
     }),
     log,
   });
-  const https = new Https(settings, log);
   const oidc = readOidcOptions(settings);
   // Only loaded where it is used, because the library takes memory and time.
   const relyingParty = oidc && new (await import('./sign-in/relying-party.ts')).RelyingParty(oidc);

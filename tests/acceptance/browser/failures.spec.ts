@@ -147,7 +147,7 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await tab.open(`?view=data&keyspace=${name}&key=k`);
       await tab.press('Edit');
       await field('a').fill('2');
-      await tab.page.route('**/keys/k*', async (route) => {
+      await tab.page.route('**/keys/*', async (route) => {
         if (route.request().method() === 'PUT') await api('PUT', `keyspaces/${name}/keys/k`, { a: 3 });
         await route.continue();
       });

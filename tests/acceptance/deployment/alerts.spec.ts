@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { globSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { describe, expect, it, onTestFinished } from 'vitest';
@@ -13,6 +13,15 @@ const ROOT = dirname(dirname(dirname(import.meta.dirname)));
 const PROMETHEUS = join(ROOT, 'infra', 'prometheus');
 const RUNBOOKS = join(ROOT, 'docs', 'operations', 'runbooks');
 const rules = readFileSync(join(PROMETHEUS, 'rules.yaml'), 'utf8');
+const verdictSource = globSync(
+  ['apps/admin/src/health/*.ts', 'libs/server/service/src/status/find-faults.ts'],
+  {
+    cwd: ROOT,
+    exclude: ['**/*.spec.ts'],
+  },
+)
+  .map((file) => readFileSync(join(ROOT, file), 'utf8'))
+  .join('');
 const matches = (text: string, pattern: RegExp): string[] =>
   Array.from(text.matchAll(pattern), ([, one = '']) => one);
 /** A call that blocks the process escapes the limit of its test. */
@@ -25,9 +34,9 @@ function metricsIn(text: string): readonly string[] {
   return [...new Set(names.map((name) => name.replace(/(?<=_seconds)_(bucket|sum|count)$/, '')))];
 }
 
-it('alerts and dashboards use metrics that exist', () => {
+it('the verdict, alerts and dashboards use metrics that exist', () => {
   const known = new Set(METRIC_SECTIONS.flatMap(({ metrics }) => metrics.map(({ name }) => name)));
-  const used = metricsIn(rules + JSON.stringify(DASHBOARDS));
+  const used = metricsIn(verdictSource + rules + JSON.stringify(DASHBOARDS));
   expect(used.length).toBeGreaterThan(50);
   expect(used.filter((name) => !known.has(name))).toEqual([]);
 });
@@ -40,60 +49,62 @@ function runPromtool(file: string): void {
   expect(status, stdout + stderr).toBe(0);
 }
 
-/** The series of another service in the same Prometheus, with every metric of the rules that is not ours alone. */
-function listNeighbour(isFailing: boolean): readonly { series: string; values: string }[] {
-  const labels = 'job="shop", instance="shop-1"';
-  const request = `${labels}, http_route="/v1/keyspaces/:keyspace/keys/*"`;
-  const requests = 'http_server_request_duration_seconds';
-  const [many, none] = ['0+1000000x60', '0x60'];
-  return Object.entries({
-    [`up{${labels}}`]: isFailing ? none : '1x60',
-    [`${requests}_count{${request}, http_response_status_code="${isFailing ? 500 : 200}"}`]: many,
-    [`${requests}_bucket{${request}, le="0.001"}`]: isFailing ? none : many,
-    [`${requests}_bucket{${request}, le="0.256"}`]: isFailing ? none : many,
-    [`${requests}_bucket{${request}, le="0.512"}`]: many,
-    [`${requests}_bucket{${request}, le="+Inf"}`]: many,
-    [`nodejs_eventloop_active_seconds_total{${labels}}`]: isFailing ? '0+60x60' : none,
-    [`nodejs_heap_size_used_bytes{${labels}}`]: isFailing ? '99x60' : '1x60',
-    [`nodejs_heap_size_limit_bytes{${labels}}`]: '100x60',
-  }).map(([series, values]) => ({ series, values }));
+interface Rule {
+  readonly alert: string;
+  readonly expr: string;
+  readonly labels: object;
+  readonly annotations: { readonly summary: string };
 }
 
-describe('alerts fire when they should (promtool)', skipIf(!hasPromtool, 'needs promtool'), () => {
-  const file = join(PROMETHEUS, 'rules.test.yaml');
+const RULES = (parse(rules) as { groups: { rules: Rule[] }[] }).groups.flatMap((group) => group.rules);
+/** They have tests in `rules.test.yaml`. */
+const WITHOUT_KIND = ['HoldfastMetricsMissing', 'HoldfastProcessDown', 'HoldfastUnhealthy'];
+const FOLLOWING = RULES.filter(({ alert }) => !WITHOUT_KIND.includes(alert));
+const listKinds = ({ expr }: Rule): readonly string[] => /kind=~?"(.*?)"/.exec(expr)?.[1].split('|') ?? [];
 
-  it('alone', () => runPromtool(file));
-
-  it.each([
-    ['that fails in every way', true],
-    ['that is busy and healthy', false],
-  ])('beside a service %s', (_, isFailing) => {
-    const neighbour = listNeighbour(isFailing);
-    const shared = metricsIn(rules).filter((name) => !name.startsWith('holdfast_'));
-    expect(metricsIn(JSON.stringify(neighbour))).toEqual(expect.arrayContaining(shared));
-    const given = parse(readFileSync(file, 'utf8')) as { tests: { input_series: unknown[] }[] };
-    const noAlerts = matches(rules, /alert: (\w+)/g).map((alertname) => ({ alertname, eval_time: '50m' }));
-    const healthy = {
-      interval: '1m',
-      input_series: [{ series: 'holdfast_node_ready{job="holdfast-node"}', values: '1x60' }],
-      alert_rule_test: noAlerts,
-    };
-    const tests = [...given.tests, healthy].map((test) => ({
-      ...test,
-      input_series: [...test.input_series, ...neighbour],
-    }));
-    const directory = mkdtempSync(join(tmpdir(), 'holdfast-alerts-'));
-    onTestFinished(() => rmSync(directory, { recursive: true }));
-    const ruleFiles = [join(PROMETHEUS, 'rules.yaml')];
-    writeFileSync(join(directory, 'test.yaml'), stringify({ ...given, rule_files: ruleFiles, tests }));
-    runPromtool(join(directory, 'test.yaml'));
-  });
+it.each(FOLLOWING)('$alert fires only for findings that make the verdict unhealthy', (rule) => {
+  expect(rule.expr).toMatch(/^max by \(cluster(, process)?\) \(holdfast_health_findings\{kind[^{}]+\}\)$/);
+  const ofProducers = /^(feed|schedule)-(failed|paused|behind)$/;
+  for (const kind of listKinds(rule).filter((one) => !ofProducers.test(one))) {
+    expect(verdictSource).toContain(`'${kind}'`);
+    expect(verdictSource).not.toMatch(new RegExp(`'${kind}',\\s+level: 'note'`));
+  }
 });
 
-it('every alert has a test', () => {
-  const tests = readFileSync(join(PROMETHEUS, 'rules.test.yaml'), 'utf8');
-  const tested = new Set(matches(tests, /alertname: (\w+)/g));
-  expect(matches(rules, /alert: (\w+)/g).filter((alert) => !tested.has(alert))).toEqual([]);
+describe('alerts fire when they should (promtool)', skipIf(!hasPromtool, 'needs promtool'), () => {
+  it('without findings of their own', () => runPromtool(join(PROMETHEUS, 'rules.test.yaml')));
+
+  it('for each of their findings, and once for several admin apps', () => {
+    const tests = FOLLOWING.flatMap((rule) =>
+      listKinds(rule).map((kind) => {
+        const { alert: alertname, expr, labels, annotations } = rule;
+        const process = expr.includes('process!~') ? 'gateway a:7700' : 'node 1';
+        const alert = {
+          exp_labels: { ...labels, ...(expr.includes('process') && { process }) },
+          exp_annotations: {
+            ...annotations,
+            summary: annotations.summary.replace('{{ $labels.process }}', process),
+          },
+        };
+        return {
+          interval: '1h',
+          input_series: ['a1', 'a2'].map((instance) => ({
+            series: `holdfast_health_findings{instance="${instance}", kind="${kind}", process="${process}"}`,
+            values: '1x7 stale',
+          })),
+          alert_rule_test: [
+            { alertname, eval_time: '7h', exp_alerts: [alert] },
+            { alertname, eval_time: '8h', exp_alerts: [] },
+          ],
+        };
+      }),
+    );
+    const directory = mkdtempSync(join(tmpdir(), 'holdfast-alerts-'));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
+    const file = { rule_files: [join(PROMETHEUS, 'rules.yaml')], evaluation_interval: '1h', tests };
+    writeFileSync(join(directory, 'test.yaml'), stringify(file));
+    runPromtool(join(directory, 'test.yaml'));
+  });
 });
 
 describe('runbooks', () => {

@@ -14,7 +14,7 @@ const hasPrometheus = spawnSync('prometheus', ['--version']).status === 0;
 
 /** Events that a healthy cluster without TLS and backups does not have in a few seconds, so their metrics have no samples. */
 const WITHOUT_SAMPLES =
-  /holdfast_(client_retries|client_disconnects|node_connections_refused|node_operations_refused|webhook_requests)_total|holdfast_leaderless_hint_age_seconds|holdfast_raft_replica_stopped_entry|holdfast_backup_|holdfast_(tls|https)_|nodejs_gc_/;
+  /holdfast_(client_retries|client_disconnects|node_connections_refused|node_operations_refused|webhook_requests)_total|holdfast_leaderless_hint_age_seconds|holdfast_raft_replica_stopped_entry|holdfast_health_findings|holdfast_backup_|holdfast_(tls|https)_|nodejs_gc_/;
 
 /** The configuration of the operators' page, for the ports of this cluster, and in a hurry. */
 function exampleFor({ metricsTargets: { node, gateway, admin } }: LaunchedCluster): string {

@@ -25,7 +25,7 @@ const listProblems = async (token?: string): Promise<readonly string[]> =>
 async function listAlerting(): Promise<readonly string[]> {
   const headers = { authorization: `Bearer ${cluster.rootKey}` };
   const text = await (await fetch(`${cluster.adminUrl}/metrics`, { headers })).text();
-  return text.match(/(?<=^holdfast_health_findings\{kind=")[\w-]+(?=",level="warning"\} 1)/gm) ?? [];
+  return text.match(/(?<=^holdfast_health_findings\{kind=")[\w-]+(?=",level="warning",.*\} 1)/gm) ?? [];
 }
 
 it('reports dead letters, and names their queue only to those who may read it', async () => {

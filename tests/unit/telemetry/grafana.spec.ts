@@ -27,7 +27,7 @@ it('panels and alerts select the jobs of Holdfast wherever other services can ex
   const selectors = [...QUERIES, rules].flatMap(
     (text) => text.match(/\b(?:(?:http_server|nodejs|process)_\w+(?:\{.*?\})?|up\{.*?\})/g) ?? [],
   );
-  expect(selectors.length).toBeGreaterThan(15);
+  expect(selectors.length).toBeGreaterThan(10);
   expect(selectors.filter((selector) => !selector.includes('job=~"holdfast.*"'))).toEqual([]);
 });
 

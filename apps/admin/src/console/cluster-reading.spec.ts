@@ -23,6 +23,26 @@ it('has no keys of a node that reports them in another form', async () => {
   node.close();
 });
 
+it('sends nodes no root key for their metrics, and tells a refusal from silence', async () => {
+  const sent: (string | undefined)[] = [];
+  await using node = createServer((request, response) => {
+    sent.push(request.headers.authorization);
+    if (request.url === '/metrics') response.writeHead(401).end();
+    else response.destroy();
+  }).listen(0, '127.0.0.1');
+  await once(node, 'listening');
+  const url = `http://127.0.0.1:${(node.address() as AddressInfo).port}`;
+  const source = new HttpClusterSource({
+    nodes: { list: [url, `${url}/silent`].map((one, i) => ({ id: i + 1, url: one })) },
+    gateways: [],
+    connections: new GatewayConnections(),
+    tokens: () => [],
+    rootKey: 'root',
+  });
+  await expect.poll(() => source.readProcesses()).toEqual([{ name: 'node 1', node: 1, text: undefined }]);
+  expect(new Set(sent)).toEqual(new Set([undefined]));
+});
+
 it('reads the clock and the relayed links of a gateway from its metrics', async () => {
   const metrics = [
     'holdfast_client_clock_offset_seconds -660',

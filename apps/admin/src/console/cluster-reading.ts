@@ -12,6 +12,7 @@ import {
 } from '@holdfast/service';
 import { type ErrorCode, ERRORS } from '@holdfast/wire';
 import type { NodeTargets } from '../cluster/node-targets.ts';
+import type { ProcessMetrics } from '../health/process-monitor.ts';
 import type { GatewayConnections } from './gateway-connections.ts';
 import { toBuckets, readMetrics, type Sample } from './metrics-reader.ts';
 import type { Buckets } from './quantile.ts';
@@ -73,8 +74,10 @@ interface HttpSourceOptions {
   readonly connections: GatewayConnections;
   /** The current tokens that nodes accept from clients. Each node encrypts the sampled keys with one of them. */
   readonly tokens: () => readonly string[];
-  /** The token that gateways require for their metrics. */
+  /** The token that gateways and nodes require for their metrics. */
   readonly metricsToken?: () => string | undefined;
+  /** Sent to gateways in place of that token, because they hide the names of webhooks from anonymous readers. */
+  readonly rootKey?: string | undefined;
 }
 
 /** Reads the state of the processes of a cluster over HTTP. */
@@ -97,6 +100,22 @@ export class HttpClusterSource implements ClusterSource {
     return { nodes: readings, gateways: counted };
   }
 
+  /** The metrics of the nodes and gateways that respond. Never rejects. */
+  async readProcesses(): Promise<readonly ProcessMetrics[]> {
+    const { nodes, gateways, metricsToken } = this.#options;
+    const targets = [
+      ...nodes.list.map(({ id, url }) => ({ url, name: `node ${id}`, node: id })),
+      ...gateways.map((url) => ({ url, name: nameGateway(url), isShared: true })),
+    ];
+    const responses = targets.map(async ({ url, ...process }) => {
+      // On one connection, a load balancer would always choose the same gateway.
+      const response = await this.#requestMetrics(url, metricsToken?.(), { connection: 'close' });
+      if (response?.status === 200) return [{ ...process, text: response.text }];
+      return response?.status === 401 ? [{ ...process, text: undefined }] : [];
+    });
+    return (await Promise.all(responses)).flat();
+  }
+
   async keyHeat(node: number): Promise<KeyHeat | undefined> {
     const { nodes, tokens } = this.#options;
     const url = nodes.list.find(({ id }) => id === node)?.url;
@@ -116,10 +135,11 @@ export class HttpClusterSource implements ClusterSource {
   }
 
   async #gateway(url: string): Promise<GatewayReading> {
-    const text = await this.#gatewayMetrics(url);
+    const { metricsToken, rootKey } = this.#options;
+    const response = await this.#requestMetrics(url, metricsToken?.() ?? rootKey);
     const atMs = performance.now();
-    if (text === undefined) return { url, atMs };
-    const metrics = readMetrics(text);
+    if (response?.status !== 200) return { url, atMs };
+    const metrics = readMetrics(response.text);
     const samples = (name: string) => metrics.get(name) ?? [];
     return {
       url,
@@ -139,16 +159,18 @@ export class HttpClusterSource implements ClusterSource {
     };
   }
 
-  async #gatewayMetrics(url: string): Promise<string | undefined> {
+  async #requestMetrics(
+    url: string,
+    token: string | undefined,
+    others: Readonly<Record<string, string>> = {},
+  ): Promise<{ readonly status: number | undefined; readonly text: string } | undefined> {
     try {
       const signal = AbortSignal.timeout(REPORT_MS_MAX);
-      const token = this.#options.metricsToken?.();
-      const headers = token === undefined ? {} : { authorization: `Bearer ${token}` };
+      const headers = token === undefined ? others : { ...others, authorization: `Bearer ${token}` };
       const response = await this.#options.connections.send(`${url}/metrics`, { headers, signal });
-      const text = await readText(response);
-      return response.statusCode === 200 ? text : undefined;
+      return { status: response.statusCode, text: await readText(response) };
     } catch {
-      // The console shows the gateway as down.
+      // The console shows the process as down.
       return undefined;
     }
   }
@@ -163,6 +185,11 @@ export class HttpClusterSource implements ClusterSource {
     }
     return undefined;
   }
+}
+
+/** The `process` of the findings about a gateway. */
+export function nameGateway(url: string): string {
+  return `gateway ${new URL(url).host}`;
 }
 
 function collectWebhooks(requests: readonly Sample[]): ReadonlyMap<string, WebhookRequests> {

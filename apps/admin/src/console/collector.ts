@@ -6,10 +6,11 @@ import { type Backlog, BACKLOG_WARNING_MS_DEFAULT } from '../health/backlog-find
 import type { BackupMonitor } from '../health/backup-monitor.ts';
 import { HEALTH_METRICS } from '../health/health-metrics.ts';
 import { judgeHealth } from '../health/health-verdict.ts';
+import { METRICS_INTERVAL_MS, type ProcessMonitor } from '../health/process-monitor.ts';
 import type { Verdict } from '../health/verdict.ts';
 import { eventsBetween, type EventView } from './cluster-events.ts';
 import { figuresBetween } from './cluster-figures.ts';
-import type { ClusterReading, ClusterSource } from './cluster-reading.ts';
+import { type ClusterReading, type ClusterSource, nameGateway } from './cluster-reading.ts';
 import { HeatHistory } from './heat-history.ts';
 import { parseTreeKey } from './heatmap.ts';
 import { History, rounded } from './history.ts';
@@ -46,6 +47,8 @@ export interface BacklogOptions {
   readonly queues?: Pick<QueueMonitor, 'step' | 'refresh' | 'survey'>;
   /** Without it, nothing counts as wrong with backups. */
   readonly backups?: Pick<BackupMonitor, 'step' | 'state'>;
+  /** Without it, nothing counts as wrong in the metrics of the processes. */
+  readonly processes?: Pick<ProcessMonitor, 'step' | 'findings'>;
   /** Work that has waited for longer is reported, in milliseconds. */
   readonly warningMs: number;
 }
@@ -123,14 +126,14 @@ export class Collector implements MetricSource {
     return () => this.#listeners.delete(listener);
   }
 
-  /** The verdict of the next reading, with queues and backups as they are now. @throws HoldfastError HF_UNAVAILABLE after `close` */
+  /** The verdict of the next reading, with queues, backups and metrics as they are now. @throws HoldfastError HF_UNAVAILABLE after `close` */
   async check(): Promise<Verdict> {
     const signal = AbortSignal.timeout(CHECK_MS_MAX);
-    const { queues, backups } = this.#backlog;
+    const { queues, backups, processes } = this.#backlog;
     // The last reading can be too old to tell whether a feed or a schedule needs attention.
     const options = { intervalMs: 0, producerLagMs: this.#backlog.warningMs };
     await Promise.race([
-      Promise.all([queues?.refresh(options, signal), backups?.step(0)]),
+      Promise.all([queues?.refresh(options, signal), backups?.step(0), processes?.step(0)]),
       once(signal, 'abort'),
     ]);
     const { promise, resolve, reject } = Promise.withResolvers<PollResult>();
@@ -148,7 +151,9 @@ export class Collector implements MetricSource {
 
   addTo(metrics: MetricsText): void {
     this.#scrapedAtMs = this.#now();
-    if (this.#latest !== undefined) metrics.add(HEALTH_METRICS, this.#latest.state.verdict);
+    if (this.#latest === undefined) return;
+    const { verdict, atMs } = this.#latest.state;
+    metrics.add(HEALTH_METRICS, { ...verdict, ageMs: this.#scrapedAtMs - atMs });
   }
 
   /** Ends an interval of one second, with a reading if one is due. */
@@ -188,14 +193,29 @@ export class Collector implements MetricSource {
     const faults = [
       ...findFaults(reading.nodes),
       ...reading.gateways.flatMap(({ url, report }) =>
-        report === undefined ? [] : [...findGatewayFaults(`the gateway ${url}`, report)],
+        report === undefined
+          ? []
+          : Array.from(findGatewayFaults(`the gateway ${url}`, report), (fault) => ({
+              ...fault,
+              process: nameGateway(url),
+            })),
       ),
     ];
     const backlog = this.#readBacklog(reading, atMs);
     const reports = reading.nodes.flatMap(({ report }) => report ?? []);
     const backups =
       this.#backlog.backups === undefined ? { stoppedSchedules: [] } : this.#backlog.backups.state;
-    const verdict = judgeHealth({ ...view, atMs, reports, unknownOutcomes, faults, backlog, backups });
+    const lasting = this.#backlog.processes?.findings ?? [];
+    const verdict = judgeHealth({
+      ...view,
+      atMs,
+      reports,
+      unknownOutcomes,
+      faults,
+      backlog,
+      backups,
+      lasting,
+    });
     this.#reading = reading;
     this.#view = view;
     const state = { atMs, verdict, nodes, gateways, latest, backlogWarningMs: backlog.warningMs };
@@ -205,13 +225,14 @@ export class Collector implements MetricSource {
 
   /** It must not delay the reading of the nodes. */
   #survey(intervalMs: number): void {
-    const { queues, backups, warningMs } = this.#backlog;
+    const { queues, backups, processes, warningMs } = this.#backlog;
     const isTroubled = findProducers(this.#reading?.nodes ?? []).some(
       ({ kind, failed, paused = 0, lagMs }) => kind !== 'log' && (failed + paused > 0 || lagMs > warningMs),
     );
     const options: PassOptions = { intervalMs, producerLagMs: isTroubled ? warningMs : undefined };
     void queues?.step(options);
     void backups?.step(intervalMs);
+    void processes?.step(METRICS_INTERVAL_MS);
   }
 
   #readBacklog({ nodes, gateways }: ClusterReading, atMs: number): Backlog {

@@ -1,6 +1,6 @@
 import type { GatewayReading } from './cluster-reading.ts';
 
-/** A webhook without a failed request for so long is no longer failing, in milliseconds. `HoldfastWebhookFailing` has the same window. */
+/** A webhook without a failed request for so long is no longer failing, in milliseconds. */
 const QUIET_MS = 15 * 60 * 1000;
 
 /** Finds the webhooks whose requests all fail, from the counters of the gateways. Their messages are delayed, and so have no age. */

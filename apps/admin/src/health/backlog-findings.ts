@@ -2,7 +2,7 @@ import type { NodeActivity } from '@holdfast/service';
 import type { MeasuredQueue, QueueSurvey, SurveyedProducer } from '../console/queue-monitor.ts';
 import type { Finding, Subject } from './verdict.ts';
 
-/** By default, work that has waited for longer is reported, in milliseconds. `HoldfastFeedBehind` has the same threshold. */
+/** By default, work that has waited for longer is reported, in milliseconds. */
 export const BACKLOG_WARNING_MS_DEFAULT = 5 * 60 * 1000;
 
 /** The asynchronous work of a cluster. */

@@ -11,12 +11,13 @@ const LISTING_INTERVAL_MS = 300_000;
 type Stored = Pick<BackupState, 'loss' | 'damage'>;
 
 interface Parts {
-  readonly ledger: Pick<BackupLedger, 'read' | 'readFailures' | 'readDamage'>;
+  readonly ledger: Pick<BackupLedger, 'read' | 'readFailures' | 'readDamage' | 'missingSince'>;
   /** Undefined if backups are off. */
   readonly backups: Pick<Backups, 'list'> | undefined;
   readonly log: Pick<BackupLog, 'lagMs'> | undefined;
   readonly schedules: Pick<ScheduledJobs, 'listStopped'>;
   readonly monotonicMs: () => number;
+  readonly wallMs: () => number;
 }
 
 /** Reads the state of backups and job schedules for the verdict on the cluster. */
@@ -47,14 +48,17 @@ export class BackupMonitor {
   }
 
   async #read(): Promise<void> {
-    const { ledger, schedules } = this.#parts;
-    const [{ made }, failures, damage, stoppedSchedules] = await Promise.all([
+    const { ledger, schedules, wallMs } = this.#parts;
+    const [{ made, proven }, failures, damage, stoppedSchedules] = await Promise.all([
       ledger.read(),
       ledger.readFailures(),
       ledger.readDamage(),
       schedules.listStopped(),
     ]);
     const state = {
+      madeAtMs: made?.createdAtMs,
+      provenAtMs: proven?.provenAtMs,
+      watchedSinceMs: made && proven ? undefined : await ledger.missingSince(wallMs()),
       backupFailure: failures.backup?.message,
       drillFailure: failures['backup-drill']?.message,
       stoppedSchedules,

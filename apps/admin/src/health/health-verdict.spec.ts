@@ -43,6 +43,7 @@ function verdict(picture: Partial<ClusterPicture>) {
     backups: { stoppedSchedules: [] },
     gateways: [],
     faults: [],
+    lasting: [],
     backlog: NO_BACKLOG,
     unknownOutcomes: 0,
     ...picture,
@@ -213,7 +214,16 @@ describe('the verdict on asynchronous work', () => {
   });
 });
 
+const DAY_MS = 86_400_000;
+
 it.each<[string, Partial<ClusterPicture>]>([
+  ['backup-old', { atMs: 3 * DAY_MS, backups: { stoppedSchedules: [], madeAtMs: 0, provenAtMs: 0 } }],
+  ['backup-missing', { atMs: 3 * DAY_MS, backups: { stoppedSchedules: [], watchedSinceMs: 0 } }],
+  [
+    'backup-unproven',
+    { atMs: 15 * DAY_MS, backups: { stoppedSchedules: [], madeAtMs: 14 * DAY_MS, watchedSinceMs: 0 } },
+  ],
+  ['memory-low', { lasting: [{ kind: 'memory-low', level: 'warning' }] }],
   ['backup-failed', { backups: { stoppedSchedules: [], backupFailure: 'no space' } }],
   ['backup-log-behind', { backups: { stoppedSchedules: [], logLagMs: 300_001 } }],
   ['certificate', { atMs: 99, reports: [{ id: 1, ranges: [], security: { certificateExpiresAtMs: 100 } }] }],
@@ -222,6 +232,17 @@ it.each<[string, Partial<ClusterPicture>]>([
   const { health, findings } = verdict(picture);
   expect(findings).toMatchObject([{ kind }]);
   expect(health).not.toBe('healthy');
+});
+
+it('reports a cause once for each process', () => {
+  const full = { ...activity, disk: { totalBytes: 100, freeBytes: 5 } };
+  const lasting = ['node 1', 'node 2'].map((process) => ({
+    kind: 'disk-fills-up',
+    level: 'warning',
+    process,
+  }));
+  const { findings } = verdict({ nodes: [node(1, { activity: full }), node(2)], lasting });
+  expect(findings.map(({ process }) => process)).toEqual(['node 1', 'node 2']);
 });
 
 it('says when it has not read the state of the backups', () => {

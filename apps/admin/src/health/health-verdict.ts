@@ -2,7 +2,9 @@ import { expiresSoon, type Fault, type NodeReport } from '@holdfast/service';
 import type { GatewayFigures, NodeFigures, RangeRow } from '../console/messages.ts';
 import { type Backlog, backlogFindings } from './backlog-findings.ts';
 import { type BackupState, findBackupProblems } from './backup-findings.ts';
-import type { Finding, Subject, Verdict } from './verdict.ts';
+import { CERTIFICATE_MS_MIN } from './process-conditions.ts';
+import { aboutProcess } from './process-monitor.ts';
+import type { Finding, Verdict } from './verdict.ts';
 
 /** From this duration on, slow syncs of the log are reported, in milliseconds. */
 const SLOW_SYNC_MS = 500;
@@ -12,8 +14,6 @@ const STALLED_MAX = 0.2;
 const FREE_MIN = 0.1;
 /** The number of missing committed entries from which on a replica counts as behind. */
 const BEHIND_MAX = 5000;
-/** The remaining validity of a certificate that is reported, in milliseconds, as by `HoldfastCertificateExpires`. */
-const CERTIFICATE_MS_MIN = 14 * 86_400_000;
 
 export interface ClusterPicture {
   readonly atMs: number;
@@ -24,7 +24,9 @@ export interface ClusterPicture {
   readonly nodes: readonly NodeFigures[];
   readonly ranges: readonly RangeRow[];
   readonly gateways: readonly GatewayFigures[];
-  readonly faults: readonly Fault[];
+  readonly faults: readonly (Fault & Pick<Finding, 'process'>)[];
+  /** What has lasted for a while in the metrics of the processes. */
+  readonly lasting: readonly Finding[];
   readonly backlog: Backlog;
   /** Requests of the last minute with an unknown outcome. */
   readonly unknownOutcomes: number;
@@ -37,7 +39,7 @@ export function judgeHealth(seen: ClusterPicture): Verdict {
   const picture = { ...seen, nodes: seen.nodes.filter((node) => !lost.includes(node)) };
   const { nodes, ranges, faults } = picture;
   const hasLeaders = ranges.every(([, leader]) => leader !== 0);
-  const findings = [
+  const present = [
     ...membersFindings(picture),
     ...lostFindings(lost),
     ...leaderFindings(ranges),
@@ -45,10 +47,18 @@ export function judgeHealth(seen: ClusterPicture): Verdict {
     ...faultFindings(faults),
     ...nodes.flatMap((node) => nodeFindings(node, hasLeaders, faults)),
     ...gatewayFindings(picture),
-    ...(picture.backups === undefined ? [] : findBackupProblems(picture.backups)),
+    ...(picture.backups === undefined ? [] : findBackupProblems(picture.backups, picture.atMs)),
     ...backlogFindings(picture.backlog),
     ...versionFindings(nodes),
-  ].toSorted((a, b) => RANK[a.level] - RANK[b.level]);
+  ];
+  // A disk that is slow now has often been slow for minutes too.
+  const findings = picture.lasting
+    .reduce(
+      (all, one) =>
+        all.some(({ kind, process }) => kind === one.kind && process === one.process) ? all : [...all, one],
+      present,
+    )
+    .toSorted((a, b) => RANK[a.level] - RANK[b.level]);
   const worst = findings[0]?.level ?? 'note';
   const health = worst === 'critical' ? 'failing' : worst === 'warning' ? 'degraded' : 'healthy';
   return { health, summary: summarize(health, picture, findings), findings };
@@ -98,7 +108,7 @@ function membersFindings({ nodes, ranges }: ClusterPicture): readonly Finding[] 
   return down.map((node) => ({
     kind: 'unreachable',
     level: 'warning',
-    subjects: aboutNode(node.id),
+    ...aboutNode(node.id),
     title: `Node ${node.id} does not respond`,
     effect: `The other nodes serve its ranges. ${spare === 0 ? 'If one more fails, writes stop.' : `${spare} more may fail.`}`,
     advice: 'Start its process again. If its disk is lost, replace the node.',
@@ -121,12 +131,13 @@ function lostFindings(lost: readonly NodeFigures[]): readonly Finding[] {
 }
 
 /** Unreachable nodes are left to {@link membersFindings}, which knows what their loss means for the ranges. */
-function faultFindings(faults: readonly Fault[]): readonly Finding[] {
+function faultFindings(faults: ClusterPicture['faults']): readonly Finding[] {
   return faults
     .filter(({ kind }) => kind !== 'unreachable')
-    .map(({ kind, node, title, effect, advice }) => ({
+    .map(({ kind, node, process, title, effect, advice }) => ({
       kind,
-      ...(node !== undefined && { subjects: aboutNode(node) }),
+      ...(process !== undefined && { process }),
+      ...(node !== undefined && aboutNode(node)),
       level: kind === 'disk-full' ? 'critical' : 'warning',
       title,
       effect,
@@ -134,8 +145,8 @@ function faultFindings(faults: readonly Fault[]): readonly Finding[] {
     }));
 }
 
-function aboutNode(id: number): readonly Subject[] {
-  return [{ type: 'node', name: String(id) }];
+function aboutNode(node: number): Pick<Finding, 'process' | 'subjects'> {
+  return aboutProcess({ name: `node ${node}`, node });
 }
 
 function* reportFindings({ id: node, ranges, security }: NodeReport, nowMs: number): Iterable<Finding> {
@@ -147,7 +158,7 @@ function* reportFindings({ id: node, ranges, security }: NodeReport, nowMs: numb
       title: `Range ${id} has stopped at entry ${stopped.index} on node ${node} (${stopped.reason})`,
       effect: 'This replica applies no further entries.',
       advice: 'See docs/operations/runbooks/replica-stopped.md.',
-      subjects: aboutNode(node),
+      ...aboutNode(node),
     };
   }
   const { certificateValidFromMs: validFromMs = 0, certificateExpiresAtMs: expiresAtMs } = security;
@@ -159,7 +170,7 @@ function* reportFindings({ id: node, ranges, security }: NodeReport, nowMs: numb
     title: `The certificate of node ${node} is valid only until ${new Date(expiresAtMs).toISOString()}`,
     effect: 'After that, other processes refuse to connect to it.',
     advice: 'Renew it: see docs/operations/runbooks/certificate-expires.md.',
-    subjects: aboutNode(node),
+    ...aboutNode(node),
   };
 }
 
@@ -189,7 +200,7 @@ function nodeFindings(node: NodeFigures, hasLeaders: boolean, faults: readonly F
     faults.some((fault) => fault.node === id && fault.kind === kind);
   const findings: Finding[] = [];
   const warn = (kind: string, title: string, effect: string, advice: string): void =>
-    void findings.push({ kind, level: 'warning', title, effect, advice, subjects: aboutNode(id) });
+    void findings.push({ kind, level: 'warning', title, effect, advice, ...aboutNode(id) });
   if (state === 'failed') {
     warn(
       'node-failed',
@@ -239,7 +250,7 @@ function nodeFindings(node: NodeFigures, hasLeaders: boolean, faults: readonly F
   }
   if (syncMsP99 > SLOW_SYNC_MS && !has('slow')) {
     warn(
-      'slow',
+      'log-sync-slow',
       `The disk of node ${id} is slow`,
       `Its log takes ${Math.round(syncMsP99)} ms to become durable. Ranges move to faster nodes.`,
       'Look for other processes that use the disk.',

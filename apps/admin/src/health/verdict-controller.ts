@@ -14,6 +14,7 @@ const FINDING: Json = {
   properties: {
     kind: { ...text, description: 'The cause, such as `dead-letters`.' },
     level: { type: 'string', enum: ['note', 'warning', 'critical'] },
+    process: { ...text, description: 'The one process that it is about, such as `node 3`.' },
     title: text,
     effect: text,
     advice: text,

@@ -18,6 +18,8 @@ export interface Finding {
   /** The same for all findings of one cause. It is a label of a metric. */
   readonly kind: string;
   readonly level: Level;
+  /** The one process that it is about: `node 3`, `gateway 10.0.0.1:7700` or `the admin app`. It is a label of a metric. */
+  readonly process?: string;
   readonly title: string;
   readonly effect: string;
   readonly advice?: string;

@@ -46,7 +46,7 @@ export interface ValidityPeriod {
 
 /**
  * Whether the renewal of a certificate is overdue: less than `marginMs` and less than a fifth of its lifetime are left. Automatic
- * renewals begin when a third is left. The alert `HoldfastCertificateExpires` has the same rule.
+ * renewals begin when a third is left.
  */
 export function expiresSoon(
   { validFromMs, expiresAtMs }: ValidityPeriod,

@@ -8,7 +8,7 @@ export const metricsSettings = {
   metricsToken: listSetting(nodeTokenSetting)
     .optional()
     .describe(
-      'Bearer token that `/metrics` requires; several, separated by commas or newlines, during a rotation. The admin app sends the first one to gateways. Read it from a file with HOLDFAST_METRICS_TOKEN_FILE.',
+      'Bearer token that `/metrics` requires; several, separated by commas or newlines, during a rotation. The admin app sends the first one to gateways and data nodes. Read it from a file with HOLDFAST_METRICS_TOKEN_FILE.',
     ),
 };
 

@@ -487,6 +487,14 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await health.waitFor();
     });
 
+    it('does not claim that there is no schema when it cannot read it', async () => {
+      await put('unknown-schema', {});
+      await tab.page.route('**/schema', (route) => route.abort());
+      await tab.open(`?view=data&keyspace=${keyspace}&prefix=unknown-schema`);
+      await tab.row('unknown-schema').waitFor();
+      expect(await tab.page.getByText('No schema').count()).toBe(0);
+    });
+
     it('replaces a list by an error when its reading hangs', async () => {
       await tab.page.clock.install();
       await tab.open('?view=locks&prefix=none');
@@ -603,6 +611,9 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await link.waitFor();
       expect(await health.innerText()).not.toMatch(/schedules? ha\w+ failed/);
       await link.click();
+      const bar = tab.page.getByRole('banner');
+      await bar.getByRole('button', { name: 'degraded' }).waitFor();
+      expect((await bar.boundingBox())?.height, 'the warning fits into one line').toBeLessThan(50);
       await expectInView(tab.row(keyspace, 'Stopped').getByRole('rowheader'));
     });
 

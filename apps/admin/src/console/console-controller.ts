@@ -57,6 +57,8 @@ export class ConsoleController {
     @CurrentCaller() caller: Caller,
     @Res() reply: FastifyReply,
   ): void {
+    // The heatmap needs them for its names, and they cannot be read once an outage has begun.
+    void this.webConsole.readInternalKeyspaces();
     this.webConsole.streams.open(() => reply.hijack().raw, window, caller);
   }
 

@@ -79,7 +79,7 @@ function BackupTable(list: BackupList) {
         label="List of backups"
         rows={backups.slice(0, shown.value)}
         idOf={({ id }) => id}
-        empty="Choose “Back up now” to make the first one."
+        empty="Choose “Back up now” to make one."
         columns={[
           { title: 'Taken', cell: ({ id, created_at }) => <span title={id}>{dateTime(created_at)}</span> },
           {

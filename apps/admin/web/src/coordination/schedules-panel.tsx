@@ -5,6 +5,7 @@ import { may } from '../api/rights.ts';
 import { ActionButton } from '../parts/action-button.tsx';
 import { filter } from '../parts/filters.tsx';
 import { dateTime, NOTHING } from '../parts/format.ts';
+import { Icon } from '../parts/icon.tsx';
 import { Loaded, Panel } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
 
@@ -81,7 +82,17 @@ export function SchedulesPanel({ keyspace }: { readonly keyspace: string }) {
                 title: 'Next',
                 kind: 'wrap',
                 cell: ({ next_at_ms: ms, paused, failure }) =>
-                  failure === undefined ? (paused ? 'Paused' : dateTime(ms)) : `Stopped: ${failure}`,
+                  failure === undefined ? (
+                    paused ? (
+                      'Paused'
+                    ) : (
+                      dateTime(ms)
+                    )
+                  ) : (
+                    <>
+                      <Icon name="critical" /> Stopped: {failure}
+                    </>
+                  ),
               },
               {
                 title: 'Skipped',

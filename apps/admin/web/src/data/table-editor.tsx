@@ -83,7 +83,7 @@ export function TableEditor({ keyspace, choices }: TableEditorProps) {
   const selection = readSelection(keyspace);
   const pages = useRows(selection);
   const rows = pages.rows ?? NO_ROWS;
-  const schema = useSchema(keyspace).data ?? undefined;
+  const { data: schema } = useSchema(keyspace);
   const size = useSize(keyspace);
   const fields = useFields(selection, schema?.text, rows);
   const hasStatements = isStrong(keyspace);
@@ -212,9 +212,9 @@ export function TableEditor({ keyspace, choices }: TableEditorProps) {
               {total}, {bytes(size.bytes)}
             </span>
           )}
-          {hasStatements && may('read', keyspace) && (
+          {hasStatements && may('read', keyspace) && schema !== undefined && (
             <Link view="keyspaces" parameters={{ keyspace }}>
-              {schema === undefined ? 'No schema' : `Schema: ${describeSchemaState(schema)}`}
+              {schema === null ? 'No schema' : `Schema: ${describeSchemaState(schema)}`}
             </Link>
           )}
           {hasStatements && (

@@ -136,7 +136,6 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
       if (typeof found !== 'string') return refuse(found);
       key.value = found;
     }
-    if (overwrites && resolution === undefined && !(await ask(OVERWRITE))) return;
     const written = name ?? keyOfText(key.value);
     let current = stored;
     try {
@@ -168,11 +167,12 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
     }
     isSent.value = false;
   };
-  const submit = (resolution?: Resolution): void => {
+  const submit = async (resolution?: Resolution): Promise<void> => {
     // A second request would fail because of the first one, and report the value as not saved.
     if (isSaving.value || !checkFields()) return;
+    if (overwrites && resolution === undefined && !(await ask(OVERWRITE))) return;
     isSaving.value = true;
-    void save(resolution).finally(() => (isSaving.value = false));
+    await save(resolution).finally(() => (isSaving.value = false));
   };
   return (
     <form
@@ -182,7 +182,7 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
       aria-label={name === undefined ? 'New row' : 'Edit'}
       onSubmit={(event) => {
         event.preventDefault();
-        submit();
+        void submit();
       }}
       onKeyDown={(event) => {
         // The editor has handled its own keys.
@@ -267,7 +267,10 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
       )}
       <Problem text={problem.value} />
       {conflicting.value?.input === input && (
-        <ConflictChoice conflicts={conflicting.value.conflicts} onResolve={submit} />
+        <ConflictChoice
+          conflicts={conflicting.value.conflicts}
+          onResolve={(resolution) => void submit(resolution)}
+        />
       )}
       <div class="buttons">
         <SaveButton isSaving={isSaving.value} label={overwrites ? 'Overwrite …' : 'Save'} />

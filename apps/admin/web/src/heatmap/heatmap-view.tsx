@@ -59,7 +59,9 @@ export function HeatmapView() {
         {map.value !== undefined && map.value.rows.length > 0 && <Scale map={map.value} />}
         {problem.value !== '' && <span class="problem">{problem.value}</span>}
       </div>
-      {map.value === undefined ? null : map.value.rows.length === 0 ? (
+      {map.value === undefined ? (
+        problem.value === '' && <p class="empty loading">Loading …</p>
+      ) : map.value.rows.length === 0 ? (
         <p class="empty">No {kind} in this time. Nodes report their keys every ten seconds.</p>
       ) : (
         <div class="heat">

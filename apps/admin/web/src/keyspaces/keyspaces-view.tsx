@@ -30,7 +30,8 @@ export function KeyspacesView() {
   const name = parameters.value.get('keyspace');
   if (name !== null) {
     const keyspace = activeKeyspaces().find((one) => one.name === name);
-    if (keyspace !== undefined) return <KeyspacePage key={keyspace.id} keyspace={keyspace} />;
+    // A rollback changes the id, and must not discard the draft of a schema.
+    if (keyspace !== undefined) return <KeyspacePage key={keyspace.name} keyspace={keyspace} />;
     return (
       <Page title={name}>
         <Loaded resource={keyspaces.value}>

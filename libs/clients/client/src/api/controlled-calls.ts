@@ -115,7 +115,7 @@ function keepKey(
       repeatedSince ??= passedByAllRanges(repetition?.repeatedSince ?? 0);
     const onRepeatable = (given: Repetition): void => {
       repetition = given;
-      call.idempotent = true;
+      call.isNamed = true;
     };
     return runner.page({ ...request, ...repetition, repeatedSince, onRepeatable });
   };

@@ -3,7 +3,6 @@ import type { HoldfastError } from '@holdfast/wire';
 import type { Backoff } from '../base/flow/call.ts';
 import { ATTEMPTS_MAX, RETRY_MS } from '../base/limits.ts';
 import type { RetryBudget } from '../base/retry/retry-budget.ts';
-import { chooseRetry } from '../base/retry/retry-policy.ts';
 import { GatewayError } from './gateway-error.ts';
 import type { RestCall } from './rest-call.ts';
 import type { RestOptions } from './rest-options.ts';
@@ -29,24 +28,15 @@ export class RequestBackoff implements Backoff {
     // Giving up would leave the outcome unknown, so only the deadline ends this wait, as it does for a node over TCP.
     const awaitsGateway = call.maybeApplied && error instanceof GatewayError && error.problem === undefined;
     if (awaitsGateway) call.attemptsWithoutGateway++;
-    const { isWrite, idempotent, finalCode, isExemptFromBudget = false } = call.traits;
+    const { finalCode, isExemptFromBudget = false } = call.traits;
     this.#backoffMs ??= fullJitterMs(RETRY_MS, call.attempts, random);
-    const choice = chooseRetry({
-      code: error.code,
-      outcome: isWrite ? error.outcome : 'not_applied',
-      write: isWrite,
-      idempotent,
-      attempts: ++call.attempts,
-      attemptsMax: ATTEMPTS_MAX + call.attemptsWithoutGateway,
-      remainingMs: call.deadlineAtMs - clock.monotonicMs(),
-      backoffMs: this.#backoffMs,
-      retryAfterMs: error.retryAfterMs ?? 0,
-    });
-    if (choice.kind === 'give-up' || !error.retryable || error.code === finalCode) return false;
+    const attemptsMax = ATTEMPTS_MAX + call.attemptsWithoutGateway;
+    const pauseMs = call.choosePauseMs(error, attemptsMax, this.#backoffMs, clock.monotonicMs());
+    if (pauseMs === undefined || !error.retryable || error.code === finalCode) return false;
     if (!awaitsGateway && !isExemptFromBudget && !(this.#isPaid ||= this.#budget.spend())) return false;
     call.lastError = error.message;
-    observer.retried?.(error.code, choice.delayMs);
-    this.#delayMs = Math.max(this.#delayMs, choice.delayMs);
+    observer.retried?.(error.code, pauseMs);
+    this.#delayMs = Math.max(this.#delayMs, pauseMs);
     this.#calls.push(call);
     return true;
   }

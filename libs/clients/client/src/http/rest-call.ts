@@ -43,14 +43,12 @@ export class RestCall<Request = unknown, Result = unknown> extends Call<Result> 
   /** The length of its deadline, in milliseconds. */
   durationMs = 0;
   sinceRevision: number | undefined = undefined;
-  attempts = 0;
   /** Those of the attempts that no gateway has answered while the outcome was unknown. They have no limit. */
   attemptsWithoutGateway = 0;
   beforeRevision = 0;
   afterRevision = 0;
   attemptAtMs = 0;
   expirations = 0;
-  lastError = '';
   /** Leaves the current request, which is cancelled when no other call shares it. */
   leaveRequest: Cancel | undefined = undefined;
   /** Cancels the current request for all its calls if none of it has been sent, and clears their `leaveRequest`. */
@@ -64,7 +62,7 @@ export class RestCall<Request = unknown, Result = unknown> extends Call<Result> 
   constructor(sender: CallSender, codec: CallCodec<Request, Result>, request: Request, traits: RetryTraits) {
     super(sender);
     this.isWrite = traits.isWrite;
-    this.idempotent = traits.idempotent;
+    this.isNamed = traits.idempotent;
     this.codec = codec;
     this.request = request;
     this.traits = traits;

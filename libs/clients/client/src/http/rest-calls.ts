@@ -90,9 +90,7 @@ export class RestCalls implements CallSender {
   abort(call: RestCall, cause: unknown): void {
     if (!this.#calls.has(call)) return;
     call.withdraw?.();
-    const wasSent = call.leaveRequest !== undefined || call.maybeApplied;
-    const outcome = call.isWrite && wasSent ? 'unknown' : 'not_applied';
-    call.failed(new HoldfastError('HF_CANCELLED', { outcome, cause }));
+    call.abandon(call.leaveRequest !== undefined, cause);
   }
 
   release(call: RestCall): void {
@@ -116,7 +114,7 @@ export class RestCalls implements CallSender {
     if (isIsolated) this.#forgetAbandoned();
     this.#calls.add(call);
     this.#pendingBytes += call.traits.bytes ?? 0;
-    call.attempts = call.attemptsWithoutGateway = call.expirations = 0;
+    call.attemptsWithoutGateway = call.expirations = 0;
     call.sinceRevision ??= call.traits.getSinceRevision?.();
     if (call.hasExplicitDeadline || isIsolated) this.#startTimer(call);
     else if (this.#untimed.push(call) === 1) void Promise.resolve().then(this.#startTimers);

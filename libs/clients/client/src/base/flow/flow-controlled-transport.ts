@@ -89,10 +89,6 @@ class OperationCall extends Call<OpResult> implements OpSink {
     this.#pool = pool;
   }
 
-  get isDoneWithResults(): boolean {
-    return (this.sink as OpSink | undefined)?.isDoneWithResults === true;
-  }
-
   protected override end(): CallSink<OpResult> | undefined {
     this.operation = this.ticket = undefined;
     if (this.#pool.length < POOLED_OPS_MAX) this.#pool.push(this);

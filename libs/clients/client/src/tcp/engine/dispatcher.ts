@@ -77,7 +77,7 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
         ? new HoldfastError('HF_WRONG_RANGE')
         : routingRefusal(miss, op);
     if (refusal !== undefined) {
-      this.#pending.fail(op, refusal);
+      op.failed(refusal);
       return;
     }
     if (miss === 'keyspace' || miss === 'keyspace-id') {
@@ -93,7 +93,7 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
     }
     if (op.isLeaderless && op.isRetry && !op.idempotent) {
       const detail = 'a leaderless keyspace cannot tell whether the first attempt was counted';
-      this.#pending.fail(op, new HoldfastError('HF_TIMEOUT', { outcome: 'unknown', detail }));
+      op.failed(new HoldfastError('HF_TIMEOUT', { outcome: 'unknown', detail }));
       return;
     }
     if (op.needsNoLeader) {
@@ -230,7 +230,7 @@ export class Dispatcher implements LeadersHost, MapSourceHost {
 
   /** There will be no map: fails the operations that wait for one. */
   giveUp(reason: HoldfastError): void {
-    this.#mapSource.giveUp((op) => this.#pending.fail(op, reason));
+    this.#mapSource.giveUp((op) => op.failed(reason));
   }
 
   close(): void {

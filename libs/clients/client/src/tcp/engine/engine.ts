@@ -25,12 +25,13 @@ import {
   DEADLINE_MS_MAX,
   type Frame,
   type Hello,
-  HoldfastError,
+  type HoldfastError,
   isOfInterval,
   OpKind,
   type RangeMap as WireRangeMap,
   wallMsOfRevision,
 } from '@holdfast/wire';
+import type { CallSender } from '../../base/flow/call.ts';
 import { SLOW_ANSWER_MS } from '../../base/limits.ts';
 import { parseHello } from '../link/hello.ts';
 import type { LinkOwner } from '../link/link-owner.ts';
@@ -54,20 +55,22 @@ import { validateOperation } from '../../base/refusal.ts';
 import { Retries } from './retries.ts';
 
 /**
- * Executes operations from {@link submit} to their sink, and ends every wait at the deadline. The {@link Dispatcher} finds
- * a node for each attempt, the links carry it, and {@link Retries} decides what follows an error. Uses callbacks; the API
- * adds promises.
+ * Sends the attempts of calls to the nodes, and ends them at their deadline. The {@link Dispatcher} finds a node for each attempt, and the
+ * links carry it. After an error, {@link Retries} follows a redirect, and `Call.retry` decides about anything else.
  *
  * An operation that has started always has an alarm (deadline or retry). Besides, it is in at most one of: the queue of a link, a sent
  * batch, the parked list of a route, a list of the map source.
  */
-export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, LookupHost, WatchesHost {
+export class Engine
+  implements Transport, CallSender, HedgeTarget, LinkOwner<NodeLink>, LookupHost, WatchesHost
+{
   readonly network: Network;
   readonly clock: Clock;
   readonly random: Random;
   readonly kernels: Kernels;
   readonly observer: ClientObserver;
   readonly deadlineMs: number;
+  readonly isProxy: boolean;
   readonly #options: EngineOptions;
   readonly #links: LinkTable;
   readonly #pending: PendingOps;
@@ -97,10 +100,11 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
     this.kernels = options.kernels;
     this.observer = options.observer;
     this.deadlineMs = options.deadlineMs;
+    this.isProxy = options.proxy;
     this.#options = options;
     this.#clusterId = options.clusterId;
     this.#links = new LinkTable(this, options.seeds);
-    this.#pending = new PendingOps(options, (op, nowMs) => this.#wake(op, nowMs));
+    this.#pending = new PendingOps(options, this, (op, nowMs) => this.#wake(op, nowMs));
     this.#dispatcher = new Dispatcher(options, this.#links, this.#pending);
     this.#router = this.#dispatcher.router;
     this.#retries = new Retries(options, this.#pending, this.#dispatcher);
@@ -190,21 +194,30 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
       return undefined;
     }
     const trace = operation.trace ?? this.#options.trace?.();
-    const nowMs = this.clock.monotonicMs();
     const deadlineMs = this.#resolveDeadline(operation.deadlineMs);
-    const op = this.#pending.begin(operation, sink, tag, nowMs, deadlineMs, avoid);
+    const op = this.#pending.begin(operation, this.clock.monotonicMs(), deadlineMs, avoid);
     op.trace = trace;
-    if (operation.deadlineMs !== undefined || this.#options.proxy) {
-      this.#start(op, nowMs, deadlineMs);
-    } else {
-      this.#unstarted.push(op);
-      this.#planFlush();
-    }
+    op.start(undefined, sink, tag);
     return op;
   }
 
-  #start(op: PendingOp, nowMs: number, deadlineMs: number): void {
-    this.#pending.start(op, nowMs, deadlineMs);
+  send(op: PendingOp): void {
+    if (op.hasExplicitDeadline || this.isProxy) return this.#start(op, op.sinceMs);
+    this.#unstarted.push(op);
+    this.#planFlush();
+  }
+
+  abort(op: PendingOp, cause: unknown): void {
+    op.abandon(op.batch !== undefined, cause);
+  }
+
+  release(op: PendingOp): void {
+    this.#pending.release(op);
+  }
+
+  #start(op: PendingOp, nowMs: number): void {
+    if (!op.hasExplicitDeadline) op.deadlineAtMs = nowMs + this.#resolveDeadline();
+    this.#pending.wakeAtDeadline(op, nowMs);
     this.#dispatcher.begin(op, nowMs);
   }
 
@@ -216,13 +229,7 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
   cancel(ticket: Ticket, serial: number, cause: unknown): void {
     if (ticket instanceof BroadcastLookup) ticket.cancel(cause);
     else if (ticket instanceof HedgedRead) ticket.cancel(this, cause);
-    else this.#cancelOp(ticket as PendingOp, serial, cause);
-  }
-
-  #cancelOp(op: PendingOp, serial: number, cause: unknown): void {
-    if (op.serial !== serial) return;
-    const outcome = op.isWrite && (op.batch !== undefined || op.maybeApplied) ? 'unknown' : 'not_applied';
-    this.#pending.fail(op, new HoldfastError('HF_CANCELLED', { outcome, cause }));
+    else if (ticket.serial === serial) this.abort(ticket as PendingOp, cause);
   }
 
   close(): void {
@@ -231,8 +238,8 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
     this.#hedgedReads?.close();
     this.#watches.close(closedError());
     this.#dispatcher.close();
-    this.#pending.drain((op) => this.cancel(op, op.serial, undefined));
-    for (let op; (op = this.#unstarted.first) !== undefined;) this.cancel(op, op.serial, undefined);
+    this.#pending.drain((op) => this.abort(op, undefined));
+    for (let op; (op = this.#unstarted.first) !== undefined;) this.abort(op, undefined);
     this.#links.close(closedError());
     this.#readiness.settle(closedError());
   }
@@ -331,14 +338,15 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
       else this.#dispatcher.leaders.servedByFollower(route, link.nodeId, leader);
     }
     const resumeKey = isOfInterval(op.kind) ? this.#router.resumeKey(op, reader.resumeKey(i)) : undefined;
-    const { sink, tag, isWrite, keyspace } = op;
+    const { isWrite, keyspace } = op;
     // The clock of a node is current when it has just stored something.
     if (i === 0 && reader.writtenBytes(i) > 0)
       this.#clusterOriginMs = wallMsOfRevision(reader.clock) - this.clock.monotonicMs();
 
     const Response = op.isKeyTransaction ? StepResponse : OpResponse;
-    this.#pending.end(op);
-    sink?.done(new Response(reader, i, isWrite, resumeKey, keyspace), tag);
+    const response = new Response(reader, i, isWrite, resumeKey, keyspace);
+    this.release(op);
+    op.done(response);
   }
 
   refused(op: PendingOp, link: NodeLink, error: HoldfastError): void {
@@ -372,7 +380,7 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
       if (!batch.link.hasAnsweredSince(batch.sentAtMs)) batch.link.breaker.failed(nowMs, false);
     }
     const noMap = op.lastError === '' && this.#router.map === undefined;
-    this.#pending.fail(op, deadlineError(op, noMap ? (this.#lastError?.message ?? '') : op.lastError));
+    op.failed(deadlineError(op, noMap ? (this.#lastError?.message ?? '') : op.lastError));
   }
 
   #planFlush(): void {
@@ -385,8 +393,7 @@ export class Engine implements Transport, HedgeTarget, LinkOwner<NodeLink>, Look
   readonly #flush = (): void => {
     const nowMs = this.clock.monotonicMs();
     try {
-      for (let op; (op = this.#unstarted.shift()) !== undefined;)
-        this.#start(op, nowMs, this.#resolveDeadline());
+      for (let op; (op = this.#unstarted.shift()) !== undefined;) this.#start(op, nowMs);
     } finally {
       this.#flushPlanned = false;
     }

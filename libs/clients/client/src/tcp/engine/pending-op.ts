@@ -3,7 +3,7 @@ import {
   isKeyWrite,
   type Operation,
   type OperationTrace,
-  type OpSink,
+  type OpResult,
   type RequestedStep,
   toKeyTransaction,
   type TransactionRequest,
@@ -21,6 +21,7 @@ import {
   type Transaction,
   type WriteOptions,
 } from '@holdfast/wire';
+import { Call, type CallSink } from '../../base/flow/call.ts';
 import type { CircuitBreaker } from '../../base/retry/circuit-breaker.ts';
 import type { TenantLoad } from '../link/tenant-load.ts';
 import type { WindowedWrite } from '../../base/retry/write-windows.ts';
@@ -44,18 +45,18 @@ const REPEATABLE: ReadonlySet<OpKind> = new Set([
 const isWriteStep = ({ kind }: RequestedStep): boolean => isWrite(kind);
 
 /**
- * An operation in progress, from {@link PendingOp.begin} until its sink is called. Instances are reused; `serial`
+ * One call to the nodes, with the state of its attempts. Instances are reused; `serial`
  * distinguishes the operations. At any moment an instance is in one list (a queue), or in one sent batch, or only on
  * the wheel (it waits for a retry).
  *
  * It also serves as the options object for the encoder, so encoding allocates nothing.
  */
 export class PendingOp
+  extends Call<OpResult>
   implements WriteOptions, ScanOptions, WindowedWrite, Listed<PendingOp>, Timed<PendingOp>
 {
   // The request.
   kind: OpKind = OpKind.get;
-  isWrite = false;
   keyspaceName = '';
   keyspace: KeyspaceId | typeof KEYSPACE_UNRESOLVED = KEYSPACE_UNRESOLVED;
   key: Uint8Array = EMPTY_BYTES;
@@ -116,18 +117,8 @@ export class PendingOp
   /** Remaining time when it is encoded, in milliseconds. */
   deadlineMs = 0;
 
-  // Receives the result.
-  sink: OpSink | undefined = undefined;
-  tag = 0;
-  serial = 0;
-  /** Set when it starts: see `PendingOps.start`. */
-  deadlineAtMs = 0;
-  /** Its size for the limits of the client. */
-  bytes = 0;
   /** The load of its tenant; undefined for a client without tenants. */
   load: TenantLoad | undefined = undefined;
-  /** The monotonic time of its submission, in milliseconds. */
-  submittedAtMs = 0;
   trace: OperationTrace | undefined = undefined;
   meter: WriteMeter | undefined = undefined;
 
@@ -135,11 +126,7 @@ export class PendingOp
   #sequence = 0;
 
   // Progress.
-  /** Failed attempts, without redirects. */
-  attempts = 0;
   connectionsLost = 0;
-  /** An attempt ended without a known outcome, so the outcome can no longer be `not_applied`. */
-  maybeApplied = false;
   beforeRevision = 0;
   afterRevision = 0;
   attemptAtMs = 0;
@@ -156,8 +143,6 @@ export class PendingOp
   avoid: NodeId | 0 = 0;
   /** A weak read that this node alone may serve; 0 = any may. */
   node: NodeId | 0 = 0;
-  /** Why it is still in progress, for the error at its deadline. */
-  lastError = '';
   route: Route<PendingOp> | undefined = undefined;
   /** Scan: the part in the current range, and the start of the next part. */
   clipStart: Uint8Array = EMPTY_BYTES;
@@ -179,7 +164,7 @@ export class PendingOp
    * Whether a repetition has no further effect: also true for closing a keyspace, and for creating or dropping an
    * index.
    */
-  get idempotent(): boolean {
+  override get idempotent(): boolean {
     const { kind, transaction } = this;
     // A leaderless keyspace remembers no names of writes. Each retry supersedes the attempts before it: see `WriteWindow`.
     if (this.isLeaderless) return kind !== OpKind.increment;
@@ -198,7 +183,8 @@ export class PendingOp
     return this.anyReplica || this.isLeaderless;
   }
 
-  begin(requested: Operation, sink: OpSink, tag: number, avoid: NodeId | 0): void {
+  /** Takes the request of a call that has begun. */
+  prepare(requested: Operation, avoid: NodeId | 0): void {
     // Nodes evaluate patches and conditions on fields only in transactions.
     const needsTransaction = isKeyWrite(requested) && (requested.patchFlags ?? requested.where) !== undefined;
     const operation: Operation = needsTransaction ? toKeyTransaction(requested, 'fail') : requested;
@@ -253,10 +239,8 @@ export class PendingOp
     this.anyReplica = this.consistency !== Consistency.strong;
     this.maxStalenessMs = this.anyReplica ? (operation.maxStalenessMs ?? 0) : 0;
     this.minRevision = this.anyReplica || this.isWrite ? (operation.minRevision ?? 0) : 0;
-    this.sink = sink;
     this.trace = operation.trace;
     this.meter = operation.meter;
-    this.tag = tag;
     this.bytes =
       OP_OVERHEAD_BYTES +
       this.key.length +
@@ -267,9 +251,7 @@ export class PendingOp
       (operation.transaction === undefined ? 0 : transactionBytes(operation.transaction));
     this.avoid = avoid;
     this.node = this.anyReplica ? (operation.node ?? 0) : 0;
-    this.attempts = 0;
     this.connectionsLost = 0;
-    this.maybeApplied = false;
     this.revisionLimit = operation.beforeRevision || Number.POSITIVE_INFINITY;
     this.beforeRevision = 0;
     this.afterRevision = operation.afterRevision ?? 0;
@@ -277,7 +259,6 @@ export class PendingOp
     this.mapRequests = 0;
     this.linearizableMap = operation.isOfIndex === true ? 'received' : 'unneeded';
     this.wantsMap = false;
-    this.lastError = '';
   }
 
   /** Makes a write that has just begun idempotent. */
@@ -306,8 +287,7 @@ export class PendingOp
   }
 
   /** Drops all references, so that an unused object keeps no memory alive. */
-  end(): void {
-    this.serial++;
+  protected override end(): CallSink<OpResult> | undefined {
     this.#session?.end(this.#sequence);
     this.#session = undefined;
     this.key = EMPTY_BYTES;
@@ -321,10 +301,10 @@ export class PendingOp
     this.clipNext = undefined;
     this.transaction = undefined;
     this.resolved = undefined;
-    this.sink = undefined;
     this.trace = undefined;
     this.meter = undefined;
     this.route = undefined;
+    return super.end();
   }
 }
 

@@ -1,5 +1,4 @@
 import { Prng } from '@holdfast/io';
-import type { OpSink } from '@holdfast/transport';
 import { expect, it } from 'vitest';
 import { put } from '../../../testing/ops.ts';
 import { VirtualClock } from '../../../testing/virtual-clock.ts';
@@ -8,16 +7,16 @@ import { PendingOps } from './pending-ops.ts';
 
 it('one tenant leaves capacity for the operations of others', () => {
   const pending = new PendingOps(
-    { clock: new VirtualClock(), random: new Prng(1), proxy: true },
+    { clock: new VirtualClock(), random: new Prng(1) },
+    { send: () => undefined },
     () => undefined,
   );
   const value = new Uint8Array(2 ** 20);
-  const sink: OpSink = { done: () => undefined, failed: () => undefined };
   /** Begins operations until one is refused. */
   const fill = (tenant: number): number => {
     let count = 0;
     for (; pending.refusal({ tenant }) === undefined; count++)
-      pending.begin(put('a', { value, tenant }), sink, 0, 0, 1000, 0);
+      pending.begin(put('a', { value, tenant }), 0, 1000, 0);
     return count;
   };
   const most = PENDING_BYTES_MAX / value.length;

@@ -1,19 +1,20 @@
 import type { Clock, NodeId, Random } from '@holdfast/io';
-import type { Operation, OpSink } from '@holdfast/transport';
+import type { Operation } from '@holdfast/transport';
 import { HoldfastError } from '@holdfast/wire';
 import { PENDING_BYTES_MAX, PENDING_OPS_MAX, POOLED_OPS_MAX } from '../../base/limits.ts';
 import { TenantLoads } from '../link/tenant-load.ts';
 import { DeadlineQueue } from './deadline-queue.ts';
 import type { EngineOptions } from './engine-options.ts';
 import { joinsSession, WriteSession } from './write-session.ts';
-import { finalError } from '../../base/error-classification.ts';
+import type { CallSender } from '../../base/flow/call.ts';
+import { LANE } from '../../base/flow/lane.ts';
 import { PendingOp } from './pending-op.ts';
 import { overload, overloadError } from '../../base/refusal.ts';
 
 /** The operations of a client in progress: their number, their bytes, and when each of them wakes. */
 export class PendingOps {
   readonly #clock: Clock;
-  readonly #isProxy: boolean;
+  readonly #sender: CallSender;
   /** For the ids of sessions; undefined when writes have none. */
   readonly #random: Random | undefined;
   readonly #alarm: DeadlineQueue;
@@ -26,11 +27,12 @@ export class PendingOps {
 
   /** @param onWake called once per alarm; the operation has no alarm afterwards */
   constructor(
-    { clock, random, proxy, hasSessions }: Pick<EngineOptions, 'clock' | 'random' | 'proxy' | 'hasSessions'>,
+    { clock, random, hasSessions }: Pick<EngineOptions, 'clock' | 'random' | 'hasSessions'>,
+    sender: CallSender,
     onWake: (op: PendingOp, nowMs: number) => void,
   ) {
     this.#clock = clock;
-    this.#isProxy = proxy;
+    this.#sender = sender;
     this.#random = hasSessions === true ? random : undefined;
     this.#alarm = new DeadlineQueue(clock, onWake);
   }
@@ -57,31 +59,18 @@ export class PendingOps {
   }
 
   /** @param avoid see {@link PendingOp.avoid} */
-  begin(
-    operation: Operation,
-    sink: OpSink,
-    tag: number,
-    nowMs: number,
-    deadlineMs: number,
-    avoid: NodeId | 0,
-  ): PendingOp {
-    const op = this.#pool.pop() ?? new PendingOp();
-    op.begin(operation, sink, tag, avoid);
+  begin(operation: Operation, nowMs: number, deadlineMs: number, avoid: NodeId | 0): PendingOp {
+    const op = this.#pool.pop() ?? new PendingOp(this.#sender);
+    op.begin(LANE.requests, 0, 'never', nowMs, operation.deadlineMs === undefined ? undefined : deadlineMs);
+    op.prepare(operation, avoid);
     if (this.#random !== undefined && joinsSession(operation, deadlineMs)) {
       if (this.#session?.isFull !== false) this.#session = new WriteSession(this.#random);
       op.join(this.#session);
     }
     this.#count++;
     this.#bytes += op.bytes;
-    op.submittedAtMs = nowMs;
     op.load = this.#loads.begun(operation.tenant ?? 0, op);
     return op;
-  }
-
-  /** Starts the deadline of an operation that has begun. */
-  start(op: PendingOp, nowMs: number, deadlineMs: number): void {
-    op.deadlineAtMs = nowMs + deadlineMs;
-    this.#alarm.set(op, op.deadlineAtMs, nowMs);
   }
 
   /** The operation wakes after `delayMs`, but not later than at its deadline. */
@@ -91,29 +80,20 @@ export class PendingOps {
     this.#alarm.set(op, Math.min(nowMs + delayMs, op.deadlineAtMs), nowMs);
   }
 
-  /** The operation has just woken; it wakes again at its deadline. */
+  /** The operation has just started or woken. */
   wakeAtDeadline(op: PendingOp, nowMs: number): void {
     this.#alarm.set(op, op.deadlineAtMs, nowMs);
   }
 
-  /** Removes an operation from its queue or batch. The object can be reused for another one afterwards. */
-  end(op: PendingOp): void {
+  /** Removes an operation from its queue or batch. It must end before the next one begins, which can reuse the object. */
+  release(op: PendingOp): void {
     this.#alarm.clear(op);
     op.list?.remove(op);
     op.batch?.link.forget(op);
     this.#count--;
     this.#bytes -= op.bytes;
     if (op.load !== undefined) this.#loads.ended(op.load, op);
-    op.end();
     if (this.#pool.length < POOLED_OPS_MAX) this.#pool.push(op);
-  }
-
-  /** Ends the operation with an error: see {@link finalError}. */
-  fail(op: PendingOp, error: HoldfastError): void {
-    const { sink, tag } = op;
-    const final = finalError(op, error, this.#isProxy);
-    this.end(op);
-    sink?.failed(final, tag);
   }
 
   /** Calls `each` for every operation in progress. There are no further alarms. */

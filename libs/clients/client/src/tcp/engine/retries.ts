@@ -1,20 +1,21 @@
 import { type Clock, type Random, fullJitterMs } from '@holdfast/io';
 import { Consistency, ERRORS, HoldfastError, RESTORING_DETAIL } from '@holdfast/wire';
+import type { Backoff } from '../../base/flow/call.ts';
 import { ATTEMPTS_MAX, CONNECTIONS_LOST_MAX, RETRY_BUDGET, RETRY_MS } from '../../base/limits.ts';
 import type { NodeLink } from '../link/node-link.ts';
 import type { ClientObserver } from '../../base/observer.ts';
 import { RetryBudget } from '../../base/retry/retry-budget.ts';
-import { chooseRetry, isSafeToResend } from '../../base/retry/retry-policy.ts';
+import { isSafeToResend } from '../../base/retry/retry-policy.ts';
 import { supersedeAttempt } from '../../base/retry/write-windows.ts';
 import type { Dispatcher } from './dispatcher.ts';
 import type { EngineOptions } from './engine-options.ts';
-import { FATAL, isRefusal, LEADER_ERRORS, NODE_ERRORS } from '../../base/error-classification.ts';
+import { FATAL, LEADER_ERRORS, NODE_ERRORS } from '../../base/error-classification.ts';
 import { asksKnownRange } from './broadcast-lookup.ts';
 import type { PendingOp } from './pending-op.ts';
 import type { PendingOps } from './pending-ops.ts';
 
-/** What follows a failed attempt: another node at once, another attempt after a delay, or the error (ADR 0007). */
-export class Retries {
+/** Sends an attempt that has missed its node or range to another one, and is the backoff for other errors (ADR 0007). */
+export class Retries implements Backoff {
   readonly #clock: Clock;
   readonly #random: Random;
   readonly #observer: ClientObserver;
@@ -57,13 +58,13 @@ export class Retries {
       this.#dispatcher.dispatch(op);
       return;
     }
-    this.#pending.fail(op, new HoldfastError('HF_CONNECTION_LOST', { detail, cause: reason }));
+    op.failed(new HoldfastError('HF_CONNECTION_LOST', { detail, cause: reason }));
   }
 
   /** The operation was queued but not sent. */
   unsent(op: PendingOp, reason: HoldfastError): void {
     op.lastError = reason.message;
-    if (FATAL.has(reason.code)) this.#pending.fail(op, reason);
+    if (FATAL.has(reason.code)) op.failed(reason);
     else this.#dispatcher.dispatch(op);
   }
 
@@ -76,38 +77,29 @@ export class Retries {
     if (NODE_ERRORS.has(code)) link.breaker.failed(this.#clock.monotonicMs(), false);
     else link.breaker.succeeded();
 
-    const returnsToLane = op.sink?.retriesRefusals === true && !op.maybeApplied && isRefusal(error);
-    if (returnsToLane || (code === 'HF_WRONG_RANGE' && asksKnownRange(op))) {
-      this.#pending.fail(op, error);
-      return;
-    }
+    if (code === 'HF_WRONG_RANGE' && asksKnownRange(op)) return op.failed(error);
     const { route } = op;
     if (route !== undefined && ERRORS[code].number >= 200 && ERRORS[code].number < 300 && !op.needsNoLeader) {
       this.#dispatcher.leaders.found(route, link.nodeId);
     }
     if (isSafeToResend(op.isWrite, outcome, op.idempotent) && this.#reroute(op, link, error)) return;
+    op.retry(error, this);
+  }
+
+  add(op: PendingOp, error: HoldfastError): boolean {
+    const { code } = error;
     // A restore ends by itself, and a refusal costs the node little.
     const awaitsRestore = code === 'HF_CONFLICT' && error.detail === RESTORING_DETAIL;
-    const attemptsMax = awaitsRestore ? Number.POSITIVE_INFINITY : ATTEMPTS_MAX;
-    const choice = chooseRetry({
-      code,
-      outcome,
-      write: op.isWrite,
-      idempotent: op.idempotent,
-      attempts: ++op.attempts,
-      // The replicas that a level needs are away for longer than a call waits, and another level may do.
-      attemptsMax: op.isLeaderless && code === 'HF_NO_QUORUM' ? 2 : attemptsMax,
-      remainingMs: op.deadlineAtMs - this.#clock.monotonicMs(),
-      backoffMs: fullJitterMs(RETRY_MS, op.attempts - 1, this.#random),
-      retryAfterMs: error.retryAfterMs ?? 0,
-    });
-    if (choice.kind === 'retry' && (awaitsRestore || this.#budget.spend(op.load?.tenant))) {
-      this.#observer.retried?.(code, choice.delayMs);
-      op.trace?.retried(code);
-      this.#pending.wakeIn(op, choice.delayMs);
-      return;
-    }
-    this.#pending.fail(op, error);
+    // The replicas that a level needs are away for longer than a call waits, and another level may do.
+    const isLevelLost = op.isLeaderless && code === 'HF_NO_QUORUM';
+    const attemptsMax = awaitsRestore ? Number.POSITIVE_INFINITY : isLevelLost ? 2 : ATTEMPTS_MAX;
+    const backoffMs = fullJitterMs(RETRY_MS, op.attempts, this.#random);
+    const pauseMs = op.choosePauseMs(error, attemptsMax, backoffMs, this.#clock.monotonicMs());
+    if (pauseMs === undefined || !(awaitsRestore || this.#budget.spend(op.load?.tenant))) return false;
+    this.#observer.retried?.(code, pauseMs);
+    op.trace?.retried(code);
+    this.#pending.wakeIn(op, pauseMs);
+    return true;
   }
 
   /** Sends the operation to another node or range at once if the error requires that. */
@@ -124,8 +116,7 @@ export class Retries {
       this.#dispatcher.windows.executed(op, revision, this.#clock.monotonicMs());
       op.expirations++;
       // Only the caller can extend its own window.
-      if (op.beforeRevision === op.revisionLimit || revision >= op.revisionLimit)
-        this.#pending.fail(op, error);
+      if (op.beforeRevision === op.revisionLimit || revision >= op.revisionLimit) op.failed(error);
       else this.#dispatcher.dispatch(op);
       return true;
     }

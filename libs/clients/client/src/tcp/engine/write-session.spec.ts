@@ -12,31 +12,39 @@ const sink: OpSink = { done: () => undefined, failed: () => undefined };
 const getPosition = (op: PendingOp) => decodeSequencedKey(op.idempotencyKey);
 
 function start() {
-  const options = { clock: new VirtualClock(), random: new Prng(1), proxy: false, hasSessions: true };
-  const pending = new PendingOps(options, () => undefined);
-  const begin = (operation: Operation = put('a'), deadlineMs = 1000): PendingOp =>
-    pending.begin(operation, sink, 0, 0, deadlineMs, 0);
-  return { pending, begin };
+  const options = { clock: new VirtualClock(), random: new Prng(1), hasSessions: true };
+  const pending = new PendingOps(
+    options,
+    { send: () => undefined, release: (op) => pending.release(op) },
+    () => undefined,
+  );
+  const begin = (operation: Operation = put('a'), deadlineMs = 1000): PendingOp => {
+    const op = pending.begin(operation, 0, deadlineMs, 0);
+    op.start(undefined, sink);
+    return op;
+  };
+  const end = (op: PendingOp): void => op.abandon(false, undefined);
+  return { end, begin };
 }
 
 it('the watermark stays at the oldest write that has not ended', () => {
-  const { pending, begin } = start();
+  const { end, begin } = start();
   const [first, second, third] = [begin(), begin(), begin()];
-  pending.end(second);
+  end(second);
   expect(getPosition(begin())).toMatchObject({ sequence: 3, watermark: 0 });
-  pending.end(first);
+  end(first);
   expect(getPosition(begin())).toMatchObject({ sequence: 4, watermark: 2 });
   expect(getPosition(third)).toMatchObject({ sequence: 2, watermark: 0 });
 });
 
 it('one session serves any number of writes, unless one of them stays behind', () => {
-  const { pending, begin } = start();
+  const { end, begin } = start();
   const write = (count: number): void => {
-    for (let i = 0; i < count; i++) pending.end(begin());
+    for (let i = 0; i < count; i++) end(begin());
   };
   const first = begin();
   const { session } = getPosition(first)!;
-  pending.end(first);
+  end(first);
   write(3 * SESSION_WRITES_MAX);
   expect(getPosition(begin())).toMatchObject({ session });
   write(SESSION_WRITES_MAX - 2);

@@ -10,7 +10,8 @@ import {
 } from '@holdfast/wire';
 import { describe, expect, it } from 'vitest';
 import { OpList } from '../../base/op-list.ts';
-import { PendingOp } from '../engine/pending-op.ts';
+import type { PendingOp } from '../engine/pending-op.ts';
+import { createOp } from '../../../testing/pending-op.ts';
 import { BATCH_BYTES_TARGET } from '../../base/limits.ts';
 import { Route } from '../routing/route.ts';
 import { Batcher } from './batcher.ts';
@@ -27,17 +28,13 @@ const route = new Route<PendingOp>({
 });
 // The batcher passes on its link without using it.
 const link = {} as NodeLink;
-const sink = { done: () => undefined, failed: () => undefined };
 
 const queueOf = (...operations: readonly Partial<Operation>[]): OpList<PendingOp> => {
   const queue = new OpList<PendingOp>();
   for (const [i, more] of operations.entries()) {
-    const op = new PendingOp();
-    op.begin(
+    const op = createOp(
       { kind: OpKind.get, keyspace: 7 as KeyspaceId, key: utf8(`k${i}`), ...more } as Operation,
-      sink,
       i,
-      0,
     );
     op.deadlineAtMs = 5000;
     op.route = route;

@@ -48,7 +48,7 @@ export class Batcher {
     head.maxStalenessMs = 0;
     head.minRevision = 0;
     head.tenant = lane?.load.tenant ?? 0;
-    lane?.load.dequeued(queue, nowMs - (queue.first?.submittedAtMs ?? nowMs));
+    lane?.load.dequeued(queue, nowMs - (queue.first?.sinceMs ?? nowMs));
     const target = lane === undefined ? BATCH_BYTES_TARGET : LANE_FRAME_BYTES;
     const bytesMax = Math.min(target, frameBytesMax - FRAME_HEADER_BYTES - TRACE_CONTEXT_BYTES);
     let level: PendingOp | undefined;

@@ -377,7 +377,7 @@ export class NodeLink implements Initiator, WatchedLink {
     for (let i = 0; i < count; i++) {
       const op = batch.take(reader.opIndex(i));
       if (op === undefined) continue;
-      isDone &&= op.sink?.isDoneWithResults === true;
+      isDone &&= op.isDoneWithResults;
       this.#inFlightOps--;
       op.load?.answered(reader.valueLength(i));
       if (op.isWrite) chargeWrite(op, reader, i);

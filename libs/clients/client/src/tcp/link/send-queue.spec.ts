@@ -1,12 +1,12 @@
 import { utf8 } from '@holdfast/io';
 import { OpKind } from '@holdfast/wire';
 import { beforeEach, expect, it } from 'vitest';
-import { PendingOp } from '../engine/pending-op.ts';
+import type { PendingOp } from '../engine/pending-op.ts';
+import { createOp } from '../../../testing/pending-op.ts';
 import { OpList } from '../../base/op-list.ts';
 import { SendQueue } from './send-queue.ts';
 import { TenantLoads } from './tenant-load.ts';
 
-const SINK = { done: () => undefined, failed: () => undefined };
 let queue: SendQueue;
 let loads: TenantLoads;
 beforeEach(() => {
@@ -15,9 +15,8 @@ beforeEach(() => {
 });
 
 function push(tenant: number, valueBytes: number): PendingOp {
-  const op = new PendingOp();
   const value = new Uint8Array(valueBytes);
-  op.begin({ kind: OpKind.put, keyspace: 'default', key: utf8('k'), value }, SINK, tenant, 0);
+  const op = createOp({ kind: OpKind.put, keyspace: 'default', key: utf8('k'), value }, tenant);
   op.load = loads.begun(tenant, op);
   queue.push(op);
   return op;
@@ -49,8 +48,7 @@ it('sends small things of all tenants together, before a flood and between its p
 it('sends a get beside a long write of its tenant', () => {
   push(1, 4_000_000);
   send();
-  const get = new PendingOp();
-  get.begin({ kind: OpKind.get, keyspace: 'default', key: utf8('other') }, SINK, 1, 0);
+  const get = createOp({ kind: OpKind.get, keyspace: 'default', key: utf8('other') }, 1);
   get.load = loads.begun(1, get);
   queue.push(get);
   push(1, 100);

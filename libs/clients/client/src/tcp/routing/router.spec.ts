@@ -2,7 +2,7 @@ import { EMPTY_BYTES, type KeyspaceId, type NodeId, type RangeId, utf8 } from '@
 import type { OperationWithout, RequestedStep } from '@holdfast/transport';
 import { Consistency, OpKind } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
-import { PendingOp } from '../engine/pending-op.ts';
+import { createOp } from '../../../testing/pending-op.ts';
 import type { RangeMapContent } from './range-map.ts';
 import { Router } from './router.ts';
 
@@ -34,9 +34,7 @@ describe('the limits of a keyspace', () => {
     operation: OperationWithout<'keyspace'>,
     keyspace: string | KeyspaceId = 'small',
   ): string | undefined => {
-    const op = new PendingOp();
-    const sink = { done: () => undefined, failed: () => undefined };
-    op.begin({ keyspace, ...operation }, sink, 0, 0);
+    const op = createOp({ keyspace, ...operation });
     const miss = router.resolve(op);
     return typeof miss === 'object' ? miss.code : miss;
   };
@@ -94,9 +92,7 @@ it('finds the next keyspace of the same name when a leaderless one has been dele
     });
   };
   install(7, [1 as NodeId]);
-  const op = new PendingOp();
-  const sink = { done: () => undefined, failed: () => undefined };
-  op.begin({ kind: OpKind.get, keyspace: 'carts', key: utf8('k') }, sink, 0, 0);
+  const op = createOp({ kind: OpKind.get, keyspace: 'carts', key: utf8('k') });
   expect([router.resolve(op), op.needsNoLeader]).toEqual([undefined, true]);
   install(8);
   expect([router.resolve(op), op.needsNoLeader]).toEqual([undefined, false]);
@@ -113,11 +109,9 @@ it('requests a newer map when any step of a transaction names an unknown keyspac
   };
   const known = { keyspaceId: 7 as KeyspaceId, name: 'users', ...settings };
   install(known);
-  const op = new PendingOp();
   const put = { kind: OpKind.put, key: utf8('k'), keyspace: 8 as KeyspaceId };
   const transaction = { checks: [], success: [put], failure: [] };
-  const sink = { done: () => undefined, failed: () => undefined };
-  op.begin({ kind: OpKind.transaction, keyspace: 7 as KeyspaceId, key: utf8('k'), transaction }, sink, 0, 0);
+  const op = createOp({ kind: OpKind.transaction, keyspace: 7 as KeyspaceId, key: utf8('k'), transaction });
   expect(router.resolve(op)).toBe('keyspace-id');
   install(known, { keyspaceId: 8 as KeyspaceId, name: 'carts', ...settings, replicas: [1 as NodeId] });
   expect(router.resolve(op)).toBe('HF_UNSUPPORTED');

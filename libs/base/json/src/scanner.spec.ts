@@ -74,3 +74,14 @@ it('names the limit of exponents', () => {
     'the exponent at byte 18 has more than 14 digits',
   );
 });
+
+it('finds the end or the fault of a long string at every alignment', () => {
+  for (let offset = 0; offset < 4; offset++) {
+    for (let length = 2040; length < 2060; length++) {
+      const check = (tail: string) =>
+        findJsonProblem(utf8(`${' '.repeat(offset)}"${'a'.repeat(length)}${tail}`).subarray(offset));
+      expect([check('"'), check('\\né"'), check('')]).toEqual([undefined, undefined, 'it ends too early']);
+      expect(check('\naaaaaaaa"')).toBe(`byte ${length + 1} is unexpected`);
+    }
+  }
+});

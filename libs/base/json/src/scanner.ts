@@ -127,6 +127,14 @@ export function toWords({ buffer, byteOffset, length }: Uint8Array): Int32Array 
   return new Int32Array(buffer, byteOffset, length >> 2);
 }
 
+/** Continues {@link skipPlain} after at least three plain bytes, which it can read again to align its words. */
+function skipLongPlain(bytes: Uint8Array, at: number, end: number): number {
+  const start = at - ((bytes.byteOffset + at) & 3);
+  const rest = bytes.subarray(start, end);
+  const words = new Int32Array(rest.buffer, rest.byteOffset, rest.length >> 2);
+  return start + skipPlainWords(words, rest, 0, rest.length);
+}
+
 /** @param at position of the opening quote */
 export function skipString(bytes: Uint8Array, at: number, end: number): number {
   const next = skipCharacters(bytes, at + 1, end);
@@ -137,7 +145,10 @@ export function skipString(bytes: Uint8Array, at: number, end: number): number {
 export function skipCharacters(bytes: Uint8Array, at: number, end: number): number {
   let next = at;
   for (;;) {
-    next = skipPlain(bytes, next, end);
+    const shortEnd = Math.min(end, next + WORDS_BYTES_MIN);
+    next = skipPlain(bytes, next, shortEnd);
+    if (next >= end) return next;
+    if (next === shortEnd) next = skipLongPlain(bytes, next, end);
     if (next >= end) return next;
     const stop = bytes[next];
     if (stop === Char.quote) return next;

@@ -7,8 +7,11 @@ import { formatShare } from './load-limits.ts';
 
 /** The least share of its load by which the busier half must be lighter than the whole range. */
 const NET_GAIN_MIN = 0.2;
-/** What a transaction over both halves adds to each of them: a fixed work in reads of one key, and a share of its own work. */
-const COMMIT_COST = { work: 8, share: 0.25 } as const;
+/**
+ * What a transaction over both halves adds to each of them: a fixed work in reads of one key, and a share of its own work.
+ * That share keeps a range whole while it is loaded with batches of random keys, which would all need locks and a second round.
+ */
+const COMMIT_COST = { work: 8, share: 1 / 3 } as const;
 
 /** What a range has done during one window, in the order of time. */
 export interface SampledLoad {

@@ -45,6 +45,7 @@ describe('the response to it', () => {
     '{"rows":[',
     '{"rows":[{"key":"a"}]}',
     '{"rows":[{"key_base64url":"YQ","revision":1}',
+    '{"rows":[{"key_base64url":"YQ","revision":1,"value":1}],"count":1}',
     '{"rows":[] }',
     'null',
   ])('is refused when no gateway gives it: %s', (body) => {
@@ -62,7 +63,7 @@ describe('the response to it', () => {
     `"position":{"key_base64url":"${base64Url(utf8(key))}","keyspace_id":42}`;
 
   it('continues at the position, also after a page without rows', () => {
-    const row = '{"key_base64url":"YmI","revision":7,"content_type":"application/json","value":{"a":"}],"}}';
+    const row = '{"key_base64url":"YmI","revision":7,"content_type":"application/json","base64":"e30="}';
     const body = (tail: string): string => `{"rows":[${row}],"count":1,"revision":9${tail}}`;
     const page = answered(scan, body(`,${continuationAt('bc')}`)) as OpResult;
     expect(page.keyspaceId).toBe(42);
@@ -72,12 +73,12 @@ describe('the response to it', () => {
     expect([empty.rowCount, empty.resumeKey]).toEqual([0, utf8('bd')]);
     const rows = page.rows();
     rows.next();
-    expect([rows.key, rows.value, rows.revision]).toEqual([utf8('bb'), utf8('{"a":"}],"}'), 7 as Revision]);
+    expect([rows.key, rows.value, rows.revision]).toEqual([utf8('bb'), utf8('{}'), 7 as Revision]);
   });
 
   it('is read with members in any order, and with unknown ones', () => {
     const row =
-      '{"value": 1.0 ,"unknown":{"a":[1]},"revision":7,"content_type":"application/json","key_base64url":"YmI"}';
+      '{"base64": "MS4w" ,"unknown":{"a":[1]},"revision":7,"content_type":"application/json","key_base64url":"YmI"}';
     const page = answered(
       scan,
       `{ "took_ms": 3, "count": 1, "rows": [ ${row} ], "revision": 9 }`,

@@ -1,5 +1,4 @@
-import { EMPTY_BYTES, base64Url, fromBase64 } from '@holdfast/io';
-import { JsonReader } from '@holdfast/json';
+import { base64Url, briefBytes, decodeUtf8, EMPTY_BYTES, fromBase64, utf8 } from '@holdfast/io';
 import type { Operation } from '@holdfast/transport';
 import {
   COUNT_ROWS_MAX,
@@ -8,7 +7,6 @@ import {
   OpKind,
   ScanRowsBuilder,
 } from '@holdfast/wire';
-import { readShownRow } from './rest-value.ts';
 
 /** Most rows in one page of a gateway. */
 const PAGE_ROWS_MAX = 1000;
@@ -59,28 +57,11 @@ export interface RangeAnswer extends Continuation {
 
 /** @returns undefined when the body is not that of a gateway. @throws SyntaxError for invalid JSON */
 export function readRangeAnswer(operation: Operation, body: Uint8Array): RangeAnswer | undefined {
-  const reader = new JsonReader(body);
-  const rows = new ScanRowsBuilder();
-  let hasRows = false;
-  let count: unknown;
-  let cursor: unknown;
-  let position: unknown;
-  reader.object((name) => {
-    if (name === 'rows') {
-      hasRows = true;
-      reader.array(() => {
-        const row = readShownRow(reader);
-        rows.add(row.key, row.value, row.revision, row.contentType, row.expiresAtMs, row.lease);
-      });
-    } else if (name === 'count' || name === 'deleted') {
-      count = reader.value();
-    } else if (name === 'cursor') {
-      cursor = reader.value();
-    } else if (name === 'position') {
-      position = reader.value();
-    }
-  });
-  reader.end();
+  // All values are in base64, so the native parser changes none.
+  const page = (JSON.parse(decodeUtf8(body) ?? '') ?? {}) as Readonly<Record<string, unknown>>;
+  const { rows: listed, deleted, count = deleted, cursor, position } = page;
+  const hasRows = Array.isArray(listed);
+  const rows = readRows(hasRows ? (listed as readonly ListedRow[]) : [], operation.keysOnly === true);
   if (typeof count !== 'number') return undefined;
   if (operation.kind === OpKind.deleteRange) {
     if (cursor === undefined && position === undefined) return { rows, count, resumeKey: undefined };
@@ -89,6 +70,40 @@ export function readRangeAnswer(operation: Operation, body: Uint8Array): RangeAn
   }
   if (operation.countOnly !== true && !hasRows) return undefined;
   return { rows, count: hasRows ? rows.count : count, ...parseContinuation(cursor, position) };
+}
+
+type ListedRow = Readonly<
+  Partial<
+    Record<'key_base64url' | 'content_type' | 'expires_at' | 'base64', string> &
+      Record<'revision' | 'lease', number>
+  >
+>;
+
+/** @throws SyntaxError for a row without key, revision or value */
+function readRows(listed: readonly ListedRow[], keysOnly: boolean): ScanRowsBuilder {
+  const rows = new ScanRowsBuilder();
+  let [type, typeBytes] = ['', EMPTY_BYTES];
+  for (const row of listed) {
+    const {
+      key_base64url: key,
+      revision = 0,
+      content_type: own = '',
+      expires_at: expiry,
+      base64,
+      lease,
+    } = row;
+    if (
+      key === undefined ||
+      !(Number.isSafeInteger(revision) && revision > 0) ||
+      (base64 === undefined && !keysOnly)
+    )
+      throw new SyntaxError('a row without key, revision or value');
+    if (own !== type) [type, typeBytes] = [own, utf8(own)];
+    const value = base64 === undefined ? EMPTY_BYTES : fromBase64(base64, briefBytes);
+    const expiresAtMs = expiry === undefined ? 0 : Date.parse(expiry) || 0;
+    rows.add(fromBase64(key, briefBytes), value, revision, typeBytes, expiresAtMs, lease);
+  }
+  return rows;
 }
 
 /** @throws HoldfastError for a cursor, or an invalid position: an incomplete response must not look complete. */

@@ -3,6 +3,7 @@
 import json
 import math
 import re
+from codecs import BOM_UTF8
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, replace
@@ -149,13 +150,21 @@ def decode_json(data: bytes, keeps_digits: bool = False) -> Any:
 
     With `keeps_digits`, every fraction remembers its text, so that `19.90` can become that `Decimal`.
     """
+    decoder = _DIGITS_DECODER if keeps_digits else _DECODER
+    return decoder.decode(data.removeprefix(BOM_UTF8).decode())
 
+
+def _create_decoder(parse_float: Callable[[str], float]) -> json.JSONDecoder:
     def finite(text: str) -> float:
-        if not math.isfinite(number := LongFloat(text) if keeps_digits else _parse_float(text)):
+        if not math.isfinite(number := parse_float(text)):
             raise ValueError(f"{text[:40]} is not within the range of a float")
         return number
 
-    return json.loads(data, parse_float=finite, parse_constant=finite)
+    return json.JSONDecoder(parse_float=finite, parse_constant=finite)
+
+
+# `json.loads` with options builds a decoder for each call.
+_DECODER, _DIGITS_DECODER = _create_decoder(_parse_float), _create_decoder(LongFloat)
 
 
 def snapshot(value: Any, is_stored: bool = False) -> Any:

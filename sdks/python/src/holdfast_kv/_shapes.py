@@ -39,7 +39,7 @@ OUTCOME: Shape = {"status": int, "revision?": int, "retry_after?": int, "problem
 def has_shape(value: Any, shape: Any) -> bool:
     """Further members are allowed. A tuple stands for a list with exactly these elements."""
     if isinstance(shape, dict):
-        return isinstance(value, dict) and all(_has_member(value, *member) for member in shape.items())
+        return isinstance(value, dict) and _has_members(value, shape)
     if isinstance(shape, list):
         return isinstance(value, list) and all(has_shape(element, shape[0]) for element in value)
     if isinstance(shape, tuple):
@@ -51,6 +51,13 @@ def has_shape(value: Any, shape: Any) -> bool:
     return shape is object or type(value) is shape
 
 
-def _has_member(members: dict[str, Any], name: str, shape: Any) -> bool:
-    key = name.removesuffix("?")
-    return has_shape(members[key], shape) if key in members else key != name
+def _has_members(members: dict[str, Any], shapes: Shape) -> bool:
+    # This runs for each row of a page, so a member of a plain type costs no call.
+    for name, shape in shapes.items():
+        key = name.removesuffix("?")
+        if key not in members:
+            if key == name:
+                return False
+        elif type(members[key]) is not shape and not has_shape(members[key], shape):
+            return False
+    return True

@@ -1,6 +1,7 @@
 import {
   bytes as asBytes,
   BatchError,
+  checkedStep,
   type Client,
   Condition,
   encodeFieldCondition,
@@ -9,6 +10,7 @@ import {
   type Keyspace,
   type KeyspaceInfo,
   type KeyWrite,
+  type TransactionOperation,
   OpKind,
   type OpResult,
   type PutOperation,
@@ -17,7 +19,7 @@ import {
   userKeyspace,
 } from '@holdfast/client';
 import type { WriteFailure } from '@holdfast/import';
-import { EMPTY_BYTES } from '@holdfast/io';
+import { EMPTY_BYTES, utf8 } from '@holdfast/io';
 import { toClusterError, isOfConnection } from '../client-error.ts';
 import {
   type ConnectionOptions,
@@ -204,13 +206,27 @@ export class ClientStore implements AsyncDisposable {
     entries: readonly Entry[],
     { ifAbsent, idempotencyKey }: Pick<WriteOptions, 'ifAbsent' | 'idempotencyKey'>,
   ): Promise<'written' | 'refused' | WriteFailure> {
-    const transaction = this.#keyspace(keyspace).atomic();
+    const checks = ifAbsent === true ? entries.map(({ key }) => ({ key, condition: Condition.absent })) : [];
+    const types = new Map<string, Uint8Array>();
     try {
-      for (const entry of entries) {
-        if (ifAbsent === true) transaction.check(entry.key, { exists: false });
-        transaction.set(entry.key, entry.bytes, { contentType: entry.contentType, ttlMs: toTtlMs(entry) });
-      }
-      return (await transaction.commit({ idempotencyKey })).committed ? 'written' : 'refused';
+      const success = entries.map((entry) =>
+        checkedStep({
+          kind: OpKind.put,
+          key: entry.key,
+          value: entry.bytes,
+          contentType: types.getOrInsertComputed(entry.contentType, utf8),
+          ttlMs: toTtlMs(entry),
+          omitsResult: true,
+        }),
+      );
+      const { succeeded } = await this.#execute({
+        kind: OpKind.transaction,
+        keyspace,
+        key: entries[0].key,
+        transaction: { checks, success, failure: [] },
+        idempotencyKey: idempotencyKey === undefined ? undefined : utf8(idempotencyKey),
+      });
+      return succeeded ? 'written' : 'refused';
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
       if (error.outcome !== 'not_applied') throw toClusterError(error);
@@ -316,7 +332,7 @@ export class ClientStore implements AsyncDisposable {
   }
 
   /** For writes that combine conditions, or whose documents must stay as they are written. */
-  #execute(operation: KeyWrite): Promise<OpResult> {
+  #execute(operation: KeyWrite | TransactionOperation): Promise<OpResult> {
     if (typeof operation.keyspace === 'string') userKeyspace(operation.keyspace);
     return this.#client.execute(operation);
   }

@@ -1,5 +1,5 @@
 import { extendRouteConfig, parseStrictJson, strictJsonSteps, validate } from '@holdfast/http';
-import { decodeUtf8 } from '@holdfast/io';
+import { decodeUtf8, EMPTY_BYTES } from '@holdfast/io';
 import { freeMemory } from '@holdfast/io-node';
 import { type StrictJson } from '@holdfast/json';
 import { HoldfastError } from '@holdfast/wire';
@@ -103,11 +103,16 @@ export function readJsonBody<S extends z.ZodType>(
  *
  * @throws HoldfastError HF_UNSUPPORTED_MEDIA_TYPE; HF_BAD_REQUEST unless it is UTF-8.
  */
-export function readJsonText({ headers, body }: Pick<FastifyRequest, 'headers' | 'body'>): string {
-  checkJsonType(headers);
-  const text = body instanceof Uint8Array ? decodeUtf8(body) : '';
+export function readJsonText(request: Pick<FastifyRequest, 'headers' | 'body'>): string {
+  const text = decodeUtf8(readJsonBytes(request));
   if (text === undefined) throw new HoldfastError('HF_BAD_REQUEST', { detail: 'the body is not UTF-8' });
   return text;
+}
+
+/** The bytes of a JSON body, as a plain array, whose views cost less than those of a `Buffer`. @throws HoldfastError HF_UNSUPPORTED_MEDIA_TYPE. */
+export function readJsonBytes({ headers, body }: Pick<FastifyRequest, 'headers' | 'body'>): Uint8Array {
+  checkJsonType(headers);
+  return body instanceof Uint8Array ? new Uint8Array(body.buffer, body.byteOffset, body.length) : EMPTY_BYTES;
 }
 
 function checkJsonType(headers: FastifyRequest['headers']): void {

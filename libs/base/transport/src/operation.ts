@@ -336,6 +336,8 @@ export interface RequestedStep {
   readonly patchFlags?: number | undefined;
   /** See `TransactionStep.needsQuota`. @internal */
   readonly needsQuota?: boolean | undefined;
+  /** See `TransactionStep.omitsResult`. Over HTTP, a failed check can then end as `HF_PRECONDITION_FAILED`. @internal */
+  readonly omitsResult?: boolean | undefined;
   /** Put, in place of `ttlMs`: the stored expiry of a row of a backup. See `TransactionStep.isRestored`. Not over HTTP. @internal */
   readonly restoredExpiry?: number | undefined;
   /**

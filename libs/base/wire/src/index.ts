@@ -199,6 +199,7 @@ export {
   encodeTransactionAnswer,
   readTransaction,
   readTransactionAnswer,
+  OMITTED_RESULTS_VERSION,
   OPTIMISTIC_CHECK_VERSION,
   RESTORED_STEP_VERSION,
   STEP_RESULT_HEAD_BYTES,

@@ -191,6 +191,11 @@ export interface TransactionStep {
    * Needs {@link RESTORED_STEP_VERSION}.
    */
   readonly isRestored?: boolean | undefined;
+  /**
+   * Put: the sender does not read its result. If the range that decides has only such steps, from {@link OMITTED_RESULTS_VERSION} on,
+   * its replicas do not look the keys up, the response has no results, and the record names only the greatest key.
+   */
+  readonly omitsResult?: boolean | undefined;
   /** Patch: its `PatchFlag`s. */
   readonly patchFlags?: number | undefined;
   /** Patch: the limit of its keyspace for values, as the sender knows it; 0 = none. */
@@ -245,6 +250,11 @@ const NEEDS_QUOTA = 1;
 const IS_RESTORED = 2;
 /** Flag of a check: {@link CheckStep.isOptimistic}. */
 const IS_OPTIMISTIC = 4;
+/** Flag of a step: {@link TransactionStep.omitsResult}. */
+const OMITS_RESULT = 8;
+
+/** The first version of commands that does not ignore {@link TransactionStep.omitsResult}. */
+export const OMITTED_RESULTS_VERSION = 7;
 
 /** The first version of commands that does not ignore {@link CheckStep.isOptimistic}. */
 export const OPTIMISTIC_CHECK_VERSION = 7;
@@ -299,6 +309,7 @@ function writeStep(bytes: Uint8Array, at: number, step: TransactionStep): number
   const flag = lease === undefined ? (step.ttlByDefault === true ? TTL_BY_DEFAULT : 0) : WITH_LEASE;
   bytes[at + STEP.kind] = step.kind | flag;
   if (step.needsQuota === true) bytes[at + STEP.flags] = NEEDS_QUOTA;
+  if (step.omitsResult === true) bytes[at + STEP.flags] |= OMITS_RESULT;
   if (step.isRestored === true) bytes[at + STEP.flags] |= IS_RESTORED;
   if (step.kind === StepKind.patch) {
     bytes[at + STEP.condition] = step.patchFlags ?? 0;
@@ -415,6 +426,7 @@ function readStep(bytes: Uint8Array, at: number): AnyStep {
     retryOf: kind === KIND_CHECK && ttlMs !== 0 ? ttlMs : undefined,
     needsQuota: (bytes[at + STEP.flags] & NEEDS_QUOTA) !== 0 || undefined,
     isRestored: (kind === OpKind.put && (bytes[at + STEP.flags] & IS_RESTORED) !== 0) || undefined,
+    omitsResult: (bytes[at + STEP.flags] & OMITS_RESULT) !== 0 || undefined,
     patchFlags: undefined as number | undefined,
     valueBytesMax: undefined as number | undefined,
   };

@@ -175,14 +175,17 @@ def key_request(method: str, keyspace: str, key: Key, options: dict[str, Any], a
         request.query["parameters"] = encode_json(members["parameters"]).decode()
         if "parameter_types" in members:
             request.query["parameter_types"] = ",".join(members["parameter_types"])
+    request.headers |= expiry_headers(options)
+    return with_read_options(with_fence(request))
+
+
+def expiry_headers(options: dict[str, Any]) -> dict[str, str]:
     expiry = expiry_members(options)
     if "keep_ttl" in expiry:
-        request.headers["holdfast-ttl"] = "keep"
-    elif "ttl_ms" in expiry:
-        request.headers["holdfast-ttl"] = f"{expiry['ttl_ms']}ms" if expiry["ttl_ms"] else "never"
-    if "lease" in expiry:
-        request.headers["holdfast-lease"] = str(expiry["lease"])
-    return with_read_options(with_fence(request))
+        return {"holdfast-ttl": "keep"}
+    if "ttl_ms" in expiry:
+        return {"holdfast-ttl": f"{expiry['ttl_ms']}ms" if expiry["ttl_ms"] else "never"}
+    return {"holdfast-lease": str(expiry["lease"])} if "lease" in expiry else {}
 
 
 def with_fence(request: Request) -> Request:
@@ -283,7 +286,14 @@ def step(op: str | None, keyspace: str, key: Key, **members: Any) -> dict[str, A
 def put_step[T](
     keyspace: str, key: Key, codec: Codec[T], value: T, options: dict[str, Any]
 ) -> dict[str, Any]:
-    data, is_patch = encode_put(codec, value, keyspace, options)
+    return encoded_put_step(keyspace, key, codec, encode_put(codec, value, keyspace, options), options)
+
+
+def encoded_put_step(
+    keyspace: str, key: Key, codec: Codec[Any], encoded: tuple[bytes, bool], options: dict[str, Any]
+) -> dict[str, Any]:
+    """Like `put_step`, for the result of `encode_put`."""
+    data, is_patch = encoded
     content = {
         "base64": b64encode(data).decode(),
         "content_type": options.get("content_type", codec.content_type),
@@ -318,9 +328,9 @@ def parse_item[T](
     outcome: Outcome = "not_applied",
 ) -> Item[T]:
     """`outcome` is that of the error for a malformed row. It is `unknown` if the request has written."""
-    expires_at = row.get("expires_at")
-    level = re.search(r"\bserved=(\w+)", row.get("consistency", ""))
-    staleness = re.search(r"\bstaleness-ms=(\d{1,10})\b", row.get("consistency", ""))
+    expires_at, consistency = row.get("expires_at"), row.get("consistency")
+    level = consistency and re.search(r"\bserved=(\w+)", consistency)
+    staleness = consistency and re.search(r"\bstaleness-ms=(\d{1,10})\b", consistency)
     try:
         return Item(
             key,

@@ -934,6 +934,22 @@ export type ChangeSetResult = {
     readonly revision: number;
 };
 
+export type PutKeysBody = {
+    [key: string]: unknown;
+};
+
+export type PutKeysQuery = {
+    /** Only when none of the keys has a value. */
+    readonly ifAbsent?: boolean | undefined;
+    /** Time to live. Whole seconds, a number with a unit (ms, s, m, h, d), or `never`. Default: that of the keyspace. */
+    readonly ttl?: string | undefined;
+};
+
+export type PutKeysResult = {
+    /** Of the new version. */
+    readonly revision: number;
+};
+
 export type ListKeysQuery = {
     /** Keys that begin with this; instead of `start` and `end`. */
     readonly prefix?: string | undefined;

@@ -84,6 +84,7 @@ export class PutCombiner implements Submitter {
       contentType,
       ttlMs,
       patchFlags,
+      omitsResult: true,
     }));
     const sentMs = this.clock.monotonicMs();
     const done = (result: OpResult): void => {

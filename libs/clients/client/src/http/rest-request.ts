@@ -25,6 +25,7 @@ import { REST_RETURN } from '../base/limits.ts';
 import { coordinatedRefusal } from './rest-coordinated.ts';
 import { rangeQuery } from './rest-range.ts';
 import { readDelta, missingInTransaction, transactionBody } from './rest-transaction.ts';
+import { encodeValues } from './rest-values.ts';
 import type { HttpRequest } from './http-exchange.ts';
 import { fitsHeader } from '../base/refusal.ts';
 import { chooseScope } from '../base/retry/idempotent-writes.ts';
@@ -120,6 +121,18 @@ export function restRequest(operation: Operation, leftMs: number): HttpRequest {
   if (RETURN_VALUES.has(kind)) Object.assign(headers, EXACT_VALUES);
   if (kind === OpKind.transaction) {
     headers['content-type'] = JSON_TYPE;
+    const values = encodeValues(operation);
+    if (values !== undefined) {
+      const [{ ttlMs: ofAll }] = operation.transaction.success;
+      if (ofAll !== undefined) headers['holdfast-ttl'] = formatTtl(ofAll);
+      const query = operation.transaction.checks.length > 0 ? '?if_absent=true' : '';
+      return {
+        method: 'POST',
+        target: `${keyspacePath(String(keyspace))}/keys${query}`,
+        headers,
+        body: values,
+      };
+    }
     const { acknowledge = [], failure } = operation.transaction;
     if (acknowledge.length > 0 && failure.length === 0) headers['holdfast-acknowledges'] = 'true';
     const body = utf8(transactionBody(operation));
@@ -166,9 +179,7 @@ export function restRequest(operation: Operation, leftMs: number): HttpRequest {
   if (!plain) query.push('key_encoding=base64url');
   const increment = kind === OpKind.increment;
   const action = ACTIONS[kind];
-  if ((put || increment) && ttlMs !== undefined) {
-    headers['holdfast-ttl'] = typeof ttlMs === 'number' && ttlMs > 0 ? `${ttlMs}ms` : 'never';
-  }
+  if ((put || increment) && ttlMs !== undefined) headers['holdfast-ttl'] = formatTtl(ttlMs);
   addLevel(query, headers, operation);
   if (action !== undefined) headers['content-type'] = JSON_TYPE;
   const path = `${keyspacePath(String(keyspace))}/keys/${plain ? text : base64Url(key)}${action?.name ?? ''}`;
@@ -180,6 +191,10 @@ export function restRequest(operation: Operation, leftMs: number): HttpRequest {
     headers,
     body: action?.encodeBody(value) ?? (put ? (value ?? new Uint8Array(0)) : undefined),
   };
+}
+
+function formatTtl(ttlMs: Operation['ttlMs']): string {
+  return typeof ttlMs === 'number' && ttlMs > 0 ? `${ttlMs}ms` : 'never';
 }
 
 /** Adds the options of a patch and a condition on fields. Returns whether the operation is a `PATCH`. */

@@ -8,7 +8,7 @@ import {
   VALUE_BYTES_MAX,
 } from '@holdfast/wire';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
-import { MutationKind } from '../../log/commands/command.ts';
+import { ConditionKind, MutationKind } from '../../log/commands/command.ts';
 import { conditionInLog, stepInLog } from '../../log/commands/protocol-numbers.ts';
 import { encodeStoredValue } from '../../base/stored-value.ts';
 
@@ -49,6 +49,7 @@ function addStep(
     ttlMs,
     lease,
     isRestored,
+    omitsResult,
     patchFlags = 0,
     valueBytesMax = 0,
   }: TransactionStep,
@@ -56,7 +57,17 @@ function addStep(
 ): void {
   if (kind === OpKind.put) {
     if (isRestored === true) command.put(keyspace, key, contentType, value, ttlMs);
-    else if (lease === undefined) command.put(keyspace, key, contentType, value, computeExpiry(ttlMs));
+    else if (lease === undefined)
+      command.put(
+        keyspace,
+        key,
+        contentType,
+        value,
+        computeExpiry(ttlMs),
+        ConditionKind.none,
+        0,
+        omitsResult,
+      );
     else command.write(MutationKind.put, keyspace, key, encodeStoredValue(contentType, value, 0, lease));
   } else if (kind === StepKind.patch) {
     const bytesMax = Math.min(valueBytesMax || VALUE_BYTES_MAX, VALUE_BYTES_MAX);

@@ -54,7 +54,7 @@ import type { CommandVersion } from '../../base/format-version.ts';
  *
  * Op `i` gets revision `base + i`, so two writes of one batch never have the same ETag. All steps of a transaction get
  * the revision of the transaction, so one that is alone in its command can have more steps than there are revisions. Bit 0x80 of the kind: report whether the key had a value; for a check: its failure refuses the
- * transaction.
+ * transaction; for a put among the steps of a transaction, from version 7 on: it needs no result.
  */
 
 export const HEAD_BYTES = 24;

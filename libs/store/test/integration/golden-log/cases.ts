@@ -9,6 +9,7 @@ import {
   createIndex,
   createOptimistically,
   createWithResult,
+  load,
   decideGroup,
   patch,
   prepareAlone,
@@ -561,6 +562,7 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
     createOptimistically('1', '0'),
     createOptimistically('1', '2'),
   ],
+  'puts without results record only their greatest key': [put(['{}']), load('2', '0'), load('1', '3')],
   'the keys of a table': [
     setSchema('{}', [
       { name: 'p', type: 'N' },

@@ -388,6 +388,19 @@ export function createOptimistically(first: string, second: string): Command {
   ];
 }
 
+/** Puts that need no results, under one idempotency key. */
+export function load(...keys: readonly string[]): Command {
+  return [
+    `load ${keys.join()}`,
+    (command) => {
+      command.idempotencyKey(utf8('once'), new Uint8Array(FINGERPRINT_BYTES), 2 ** 45, false);
+      command.transaction(0, keys.length, 0);
+      for (const key of keys)
+        command.put(KEYSPACE, utf8(key), utf8(JSON_TYPE), utf8('{}'), 0, ConditionKind.none, 0, true);
+    },
+  ];
+}
+
 function encodeHead(serial: number, members: readonly MemberHead[]): Uint8Array {
   const id = encodeTransactionId(rangeId(9), 1, serial);
   return encodePrepareHead({ id, anchor: dataKey(1000, utf8('anchor')), members });

@@ -1,11 +1,12 @@
 import { BatchWriteError, type Client, HoldfastError, type Keyspace, type Written } from '@holdfast/client';
-import { type Random, randomChance, randomInteger, randomPick } from '@holdfast/io';
+import { type Random, randomChance, randomInteger, randomPick, utf8 } from '@holdfast/io';
+import { Condition, OpKind } from '@holdfast/wire';
 import { Violation } from '../checkers/violation.ts';
 
 export const BULK_INDEX = 'by-batch';
 /** The first characters of the keys, which are in different ranges. */
 const PLACES = ['a', 'd', 'f', 'n', 't', 'z'];
-/** The keys that all calls of `setMany` compete for. It sends a transaction from 64 rows on. */
+/** The keys that all calls of `setMany` compete for. So many rows become a transaction. */
 const SHARED_KEYS = Array.from({ length: 72 }, (_, i) => `${PLACES[i % PLACES.length]}~loaded/${i}`);
 const SHARED_ROWS_MIN = 64;
 
@@ -39,8 +40,9 @@ export class BulkLoads {
 
   /** Sends one batch. @throws HoldfastError if that fails; Violation */
   load(client: Client, random: Random, call: Call): Promise<void> {
-    const rows = client.keyspace<Row>(this.#keyspace);
-    return randomChance(random, 0.5) ? this.#setMany(rows, random, call) : this.#import(rows, random, call);
+    return randomChance(random, 0.5)
+      ? this.#setMany(client.keyspace<Row>(this.#keyspace), random, call)
+      : this.#import(client, random, call);
   }
 
   /** Reads all rows after the last batch. @throws Violation; HoldfastError if it has to be repeated */
@@ -105,16 +107,21 @@ export class BulkLoads {
       );
   }
 
-  async #import(rows: Keyspace<Row>, random: Random, call: Call): Promise<void> {
+  async #import(client: Client, random: Random, call: Call): Promise<void> {
     const keys = PLACES.slice(randomInteger(random, 0, PLACES.length - 1)).flatMap((place) =>
       [0, 1, 2, 3].map((row) => `${place}~imported/${this.#batches.length}/${row}`),
     );
     const { batch, fates } = this.#begin(keys, true);
     const send = async (): Promise<Fate> => {
-      const transaction = rows.atomic();
-      for (const key of keys) transaction.check(key, { exists: false }).set(key, { batch });
-      const { committed, revision } = await transaction.commit({
-        idempotencyKey: `import-${batch}`,
+      const checks = keys.map((key) => ({ key: utf8(key), condition: Condition.absent }));
+      const row = { value: utf8(JSON.stringify({ batch })), contentType: utf8('application/json') };
+      const success = checks.map(({ key }) => ({ kind: OpKind.put, key, ...row, omitsResult: true }));
+      const { succeeded: committed, revision } = await client.execute({
+        kind: OpKind.transaction,
+        keyspace: this.#keyspace,
+        key: checks[0].key,
+        transaction: { checks, success, failure: [] },
+        idempotencyKey: utf8(`import-${batch}`),
         ...call,
       });
       if (!committed) throw new Violation('batch-once', `batch ${batch} has found its own rows`);

@@ -7,8 +7,7 @@ const ROWS = Array.from({ length: 1000 }, (_, n) => [`k${n}`, { n }] as const);
 /** The idempotency record of a transaction, its time of expiry, and the applied index of the range. */
 const RECORD_WRITES = 3;
 
-/** The log entries and the versions in the tree that one load adds on a single node. */
-async function count(hasIndex: boolean, load: (db: Client) => Promise<unknown>) {
+async function start(hasIndex: boolean) {
   const cluster = new CountingCluster({ nodes: 1 }).startAll();
   const { db } = cluster.open();
   await cluster.settle(db.keyspaces.create('t'));
@@ -21,6 +20,12 @@ async function count(hasIndex: boolean, load: (db: Client) => Promise<unknown>) 
         .map(([, value], i) => [`w${i}`, value]),
     ),
   );
+  return { cluster, db };
+}
+
+/** The log entries and the versions in the tree that one load adds on a single node. */
+async function count(hasIndex: boolean, load: (db: Client) => Promise<unknown>) {
+  const { cluster, db } = await start(hasIndex);
   const { tree } = cluster.servers[0].node!;
   const apply = tree.apply.bind(tree);
   let versions = 0;
@@ -38,6 +43,15 @@ it.each([
 ])('setMany %s an index', async (_, hasIndex, versions) => {
   const work = await count(hasIndex, (db) => db.keyspace('t').setMany(ROWS));
   expect(work).toEqual({ entries: 1, versions: versions + RECORD_WRITES });
+});
+
+it('setMany looks up no row of a keyspace without an index', async () => {
+  const { cluster, db } = await start(false);
+  const get = vi.spyOn(cluster.servers[0].node!.tree, 'get');
+  await cluster.settle(db.keyspace('t').setMany(ROWS));
+  // Its idempotency record is looked up.
+  expect(get.mock.calls.length).toBeLessThan(5);
+  expect(await cluster.settle(db.keyspace('t').count())).toBe(ROWS.length);
 });
 
 it('the transaction of an import writes nothing for its checks', async () => {

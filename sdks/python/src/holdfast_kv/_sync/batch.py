@@ -5,12 +5,13 @@ import secrets
 from collections import Counter, defaultdict, deque
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from typing import Any, Protocol, Self, TypeVar, Unpack
 
 from .. import _shapes as shapes
 from .._arguments import checks_arguments
 from .._callbacks import Builder
-from .._codecs import Codec, encode_json
+from .._codecs import JSON, Codec, ModelCodec, encode_json, encode_put
 from .._errors import HoldfastError, bad_request, parse_problem, protocol_error
 from .._options import (
     CallOptions,
@@ -27,6 +28,8 @@ from .._protocol import (
     Request,
     Response,
     condition_headers,
+    encoded_put_step,
+    expiry_headers,
     expiry_members,
     fence_members,
     idempotency_window,
@@ -36,6 +39,7 @@ from .._protocol import (
     present,
     put_step,
     require_condition,
+    resource_path,
     step,
     to_bytes,
     with_read_options,
@@ -66,7 +70,7 @@ _OF_THE_REQUEST = {
 # Fewer puts gain little from a transaction, which takes a second round if they are in several ranges.
 _COMBINED_PUTS_MIN = 64
 # With only these options, a step of a transaction has the same effect and result as a put.
-PLAIN_PUT_OPTIONS = {"content_type", "ttl_ms", "keep_ttl"}
+_PLAIN_PUT_OPTIONS = {"content_type", "ttl_ms", "keep_ttl"}
 _CONDITIONS = ("if_revision", "if_absent", "if_exists", "where", "return_existed")
 
 
@@ -89,6 +93,8 @@ class _Operation(Entry):
     # The error that is a result of this operation, and its conversion.
     expected: tuple[str, Callable[[HoldfastError], Any]] | None = None
     maybe_applied: bool = False
+    # Set while `text` is a key with its value, as a member of an object. Returns the same put as an operation.
+    expand: Callable[[], _Operation] | None = None
 
 
 @checks_arguments
@@ -234,28 +240,57 @@ def send_many[T](
     source: BulkInput[T],
     add: Callable[[Batch, T], object],
     options: dict[str, Any],
-    *,
-    are_plain_puts: bool = False,
 ) -> list[Any]:
-    """Sends one operation for each item of the source, which `add` adds to a batch when its turn has come.
-
-    Many puts with only `PLAIN_PUT_OPTIONS` share a transaction, with one idempotency key and one record.
-    """
+    """Sends one operation for each item of the source, which `add` adds to a batch when its turn has come."""
     batch = Batch(transport)
 
     def encode(item: T) -> _Operation:
         add(batch, item)
         return batch._entries.pop()
 
-    return _Sender(transport, options, are_plain_puts).send(source, encode)
+    return _Sender(transport, options).send(source, encode)
+
+
+def put_many(
+    keyspace: KeyspaceLike[Any], pairs: BulkInput[Any], each: dict[str, Any], options: dict[str, Any]
+) -> list[Any]:
+    """Many puts whose options `each` are plain share a transaction, with one idempotency key and one record."""
+    batch, codec, shared = Batch(keyspace._transport), keyspace.codec, {"has_own_key": False}
+    is_json = codec is JSON or isinstance(codec, ModelCodec)
+    are_members = is_json and each.keys() <= {"ttl_ms"}
+    sender = _Sender(keyspace._transport, options, each if each.keys() <= _PLAIN_PUT_OPTIONS else None)
+
+    def expand(key: Key, encoded: tuple[bytes, bool]) -> _Operation:
+        batch._write(
+            keyspace, key, encoded_put_step(keyspace.name, key, codec, encoded, each), each, parse_written
+        )
+        return batch._entries.pop()
+
+    def encode(pair: Any) -> _Operation:
+        if not isinstance(pair, tuple | list) or len(pair) != 2:
+            raise bad_request("each entry of set_many must be a pair of a key and a value")
+        key = pair[0]
+        data, is_patch = encoded = encode_put(codec, pair[1], keyspace.name, each)
+        if not (are_members and sender.combines and isinstance(key, str) and key) or is_patch:
+            return expand(key, encoded)
+        name, text = (keyspace.name, to_bytes(key)), b"%b:%b" % (encode_json(key), data)
+        return _Operation(
+            text, name=name, shared=shared, parse=parse_written, expand=partial(expand, key, encoded)
+        )
+
+    return sender.send(pairs, encode)
 
 
 class _Sender:
     """Sends the operations of one call, in requests whose size follows the window."""
 
-    def __init__(self, transport: Transport, options: dict[str, Any], combines: bool = False) -> None:
+    def __init__(
+        self, transport: Transport, options: dict[str, Any], put_options: dict[str, Any] | None = None
+    ) -> None:
+        """With `put_options`, all operations are puts with these options, and many can share a transaction."""
         self._transport = transport
-        self._combines = combines
+        self.combines = put_options is not None
+        self._expiry = expiry_headers(put_options or {})
         self._call: BulkCall[_Operation] = BulkCall(options, transport)
         # The keys with a write whose outcome is unknown.
         self._uncertain: set[tuple[str, bytes]] = set()
@@ -294,8 +329,9 @@ class _Sender:
 
         Raises an error that the rest of the call would meet too, or that has outlasted its retries.
         """
-        if self._combines and len(entries) >= _COMBINED_PUTS_MIN and self._send_transaction(entries):
+        if self.combines and len(entries) >= _COMBINED_PUTS_MIN and self._send_transaction(entries):
             return []
+        _expand(entries)
         first = entries[0]
         # Each write has its own idempotency key, so it can be repeated in any other request.
         request = Request("POST", "/v1/batch", "repeatable" if first.is_write else "read", first.shared)
@@ -321,8 +357,14 @@ class _Sender:
 
     def _send_transaction(self, entries: list[_Operation]) -> bool:
         """False if the cluster refuses it. The puts are then sent separately, for an outcome of each."""
-        body = b'{"then":[%b]}' % b",".join(entry.step for entry in entries)
-        request = Request("POST", "/v1/transactions", "recorded", body=body, keys=len(entries))
+        request = Request("POST", "/v1/transactions", "recorded", keys=len(entries))
+        if all(entry.expand for entry in entries):
+            request.path = resource_path(entries[0].name[0], "keys")
+            request.body = b"{%b}" % b",".join(entry.text for entry in entries)
+            request.headers |= self._expiry
+        else:
+            _expand(entries)
+            request.body = b'{"then":[%b]}' % b",".join(entry.step for entry in entries)
         request.headers["content-type"] = "application/json"
         request.sends_repeated_since = True
         self._call.prepare(request)
@@ -331,7 +373,7 @@ class _Sender:
         except HoldfastError as error:
             if error.outcome == "not_applied" and not error.retryable and error.code != "HF_CANCELLED":
                 # The cause is likely to affect later requests too: invalid rows, or a leaderless keyspace.
-                self._combines = False
+                self.combines = False
                 return False
             for entry in entries:
                 entry.result = error
@@ -370,6 +412,13 @@ class _BatchCall(Call):
         self.left, self.shape = entries, {"results": (shapes.OUTCOME,) * len(entries)}
         request.body = b'{"details":true,"operations":[%b]}' % b",".join(entry.text for entry in entries)
         request.keys = len(entries)
+
+
+def _expand(entries: list[_Operation]) -> None:
+    for entry in entries:
+        if entry.expand is not None:
+            operation, entry.expand = entry.expand(), None
+            entry.text, entry.step = operation.text, operation.step
 
 
 def _settle(entry: _Operation, row: dict[str, Any]) -> HoldfastError | None:

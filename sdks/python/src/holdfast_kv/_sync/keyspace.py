@@ -47,7 +47,7 @@ from .._protocol import (
 from .._results import ConcurrentValues, Counted, Item, Page, Patched, RangeDeletionError, Swapped, Written
 from .._thread_runtime import BulkInput
 from .._updates import Patch, encode_patch, encode_update
-from .batch import PLAIN_PUT_OPTIONS, Batch, send_many
+from .batch import put_many, send_many
 from .feeds import Feeds
 from .pagination import Rows
 from .queue import Queue
@@ -162,15 +162,8 @@ class Keyspace[T]:
         The entries are read as fast as the cluster takes them, so do not change them during the call.
         """
         call, each = _split_many(options, SetManyOptions)
-
-        def add(batch: Batch, pair: Any) -> None:
-            if not isinstance(pair, tuple | list) or len(pair) != 2:
-                raise bad_request("each entry of set_many must be a pair of a key and a value")
-            batch.set(self, pair[0], pair[1], **each)
-
         pairs: BulkInput[Any] = entries.items() if isinstance(entries, Mapping) else entries
-        are_plain = each.keys() <= PLAIN_PUT_OPTIONS
-        return send_many(self._transport, pairs, add, call, are_plain_puts=are_plain)
+        return put_many(self, pairs, each, call)
 
     def compare_and_set(self, key: Key, value: T, **options: Unpack[SwapOptions]) -> Swapped:
         """Writes a value if `if_revision`, `if_absent` or `if_exists` holds. A mismatch is not an error."""

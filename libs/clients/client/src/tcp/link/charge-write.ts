@@ -16,7 +16,7 @@ function measureRecord({ transaction }: MeteredWrite, reader: DataResponseReader
   const result = transaction && findResultStep(transaction);
   if (result !== undefined) return reader.succeeded(i) ? responseBytes + result.key.length : 0;
   let bytes = responseBytes <= RECORD_PAYLOAD_BYTES_MAX ? responseBytes : 0;
-  if (transaction === undefined) return bytes;
+  if (transaction === undefined || transaction.success.at(0)?.omitsResult === true) return bytes;
   for (const steps of [transaction.checks, transaction.success, transaction.failure])
     for (const { key } of steps) bytes += key.length;
   return bytes;

@@ -389,6 +389,7 @@ function resolveTransaction(
     patchFlags,
     lease,
     needsQuota,
+    omitsResult,
     restoredExpiry,
   }: RequestedStep): TransactionStep => {
     const mayExpire = mayCreateKey(kind) && lease === undefined && restoredExpiry === undefined;
@@ -403,6 +404,7 @@ function resolveTransaction(
       ttlMs: mayExpire && ttlMs !== 'never' ? (ttlMs ?? defaultTtl(name)) : (restoredExpiry ?? 0),
       ttlByDefault: mayExpire && ttlMs === undefined,
       needsQuota,
+      omitsResult,
       isRestored: restoredExpiry !== undefined,
       lease,
     };

@@ -105,7 +105,7 @@ function* evaluate(unit: AtomicMutation, state: PartState): Work<Evaluation> {
   const { readLive, documents, isAnswered } = state;
   const perform = (steps: readonly Step[]): Decision | Promise<Decision> => {
     if (steps.length === 0) return NOTHING;
-    const alone = { ...unit, checks: [], success: steps, failure: [] };
+    const alone = { ...unit, omitsResults: false, checks: [], success: steps, failure: [] };
     return new TransactionEvaluator(alone, readLive, isAnswered, documents).decide();
   };
 

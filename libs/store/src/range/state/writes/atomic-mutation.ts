@@ -1,5 +1,10 @@
 import { assert } from '@holdfast/io';
-import { decodeSequencedKey, OPTIMISTIC_CHECK_VERSION, type SequencedKey } from '@holdfast/wire';
+import {
+  decodeSequencedKey,
+  OMITTED_RESULTS_VERSION,
+  OPTIMISTIC_CHECK_VERSION,
+  type SequencedKey,
+} from '@holdfast/wire';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import { ConditionKind, MutationKind } from '../../../log/commands/command.ts';
 import type { MutationOutcome } from './outcome.ts';
@@ -20,7 +25,7 @@ export interface Step {
   readonly lease?: number | undefined;
   readonly condition: ConditionKind;
   readonly conditionRevision: number;
-  /** Whether to report if the key had a value. Check of a transaction: whether its failure refuses the transaction. */
+  /** Whether to report if the key had a value. In a transaction: whether the failure of a check refuses it, or a put needs no result. */
   readonly returnsExisted: boolean;
   /** Check of an interval whose rows were compared: see `row-checks.ts`. */
   readonly compared?: UsedIntervals | undefined;
@@ -48,6 +53,8 @@ export interface AtomicMutation {
   readonly votes?: Votes | undefined;
   /** See `CheckStep.isOptimistic`. It counts those of all ranges. */
   readonly optimisticChecks?: number | undefined;
+  /** See `TransactionStep.omitsResult`. */
+  readonly omitsResults?: boolean | undefined;
   readonly checks: readonly Step[];
   readonly success: readonly Step[];
   readonly failure: readonly Step[];
@@ -82,22 +89,35 @@ export function readUnit(command: CommandReader): AtomicMutation {
       ? recorded
       : { ...recorded, sequenced: undefined };
   if (kind === MutationKind.transaction) {
-    const [checks, success, failure] = command.stepCounts;
+    const { version, stepCounts } = command;
+    const optimisticChecks = version < OPTIMISTIC_CHECK_VERSION ? 0 : command.conditionRevision;
+    const [checks, success, failure] = stepCounts.map((count) => readSteps(command, count));
+    // One step can be a write of a client session, whose record is made from its result.
+    const omitsResults =
+      version >= OMITTED_RESULTS_VERSION &&
+      success.length > 1 &&
+      failure.length === 0 &&
+      success.every(omitsResult);
     return {
       op,
       kind,
       revision,
       idempotencyKey,
       votes,
-      optimisticChecks: command.version < OPTIMISTIC_CHECK_VERSION ? 0 : command.conditionRevision,
-      checks: readSteps(command, checks),
-      success: readSteps(command, success),
-      failure: readSteps(command, failure),
+      optimisticChecks,
+      omitsResults,
+      checks,
+      success,
+      failure,
     };
   }
   const step = readStep(command);
   const checks = step.condition === ConditionKind.none ? [] : [step];
   return { op, kind, revision, idempotencyKey, votes, checks, success: [step], failure: [] };
+}
+
+function omitsResult({ kind, returnsExisted }: Step): boolean {
+  return kind === MutationKind.put && returnsExisted;
 }
 
 function readOnce(command: CommandReader): IdempotencyKey | undefined {

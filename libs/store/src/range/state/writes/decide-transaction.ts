@@ -63,6 +63,7 @@ export class TransactionEvaluator {
   readonly #unit: AtomicMutation;
   readonly #readLive: ReadLive;
   readonly #isAnswered: boolean;
+  readonly #hasResults: boolean;
   readonly #documents: DocumentWork;
   /** Of the checks, and then of the steps. Created by the first one that needs it. */
   #budget: WorkBudget | undefined;
@@ -83,6 +84,7 @@ export class TransactionEvaluator {
     this.#unit = unit;
     this.#readLive = readLive;
     this.#isAnswered = isAnswered;
+    this.#hasResults = isAnswered && unit.omitsResults !== true;
     const hasSmallRecord = unit.idempotencyKey?.isStatement === true && findResult(unit) === undefined;
     this.#answerBytesMax = hasSmallRecord ? RECORD_PAYLOAD_BYTES_MAX : TRANSACTION_BYTES_MAX;
   }
@@ -162,7 +164,7 @@ export class TransactionEvaluator {
       };
     }
     if (this.#isTooLarge) return { outcome: refused('answer-too-large', 0), writes: [] };
-    const isMerged = others !== undefined && this.#isAnswered;
+    const isMerged = others !== undefined && this.#hasResults;
     const results = isMerged ? mergeResults(others, this.#results) : this.#results;
     const answer = { failedCheck, results };
     const payload = this.#isAnswered ? encodeTransactionAnswer(answer) : EMPTY_BYTES;
@@ -209,7 +211,7 @@ export class TransactionEvaluator {
     if (kind === MutationKind.result) return ABSENT;
     if (known !== undefined) return known;
     const isBlind = kind === MutationKind.put || kind === MutationKind.putAtRevision;
-    if (isBlind && !this.#isAnswered && !isDeleted) return ABSENT;
+    if (isBlind && !this.#hasResults && !isDeleted) return ABSENT;
     if (kind === MutationKind.get && this.#isTooLarge) return ABSENT;
     const live = this.#readLive(key);
     // A key is usually checked, written, and then needed for its index entries.
@@ -365,7 +367,7 @@ export class TransactionEvaluator {
   #answer(result: StepResult): void {
     this.#answerBytes += resultBytes(result);
     if (this.#isTooLarge) this.#results = [];
-    else if (this.#isAnswered) this.#results.push(result);
+    else if (this.#hasResults) this.#results.push(result);
   }
 }
 

@@ -1,4 +1,4 @@
-import { BytesMap, EMPTY_BYTES, equalBytes } from '@holdfast/io';
+import { BytesMap, EMPTY_BYTES, equalBytes, maxKey } from '@holdfast/io';
 import type { TouchedKey } from '@holdfast/wire';
 import { DATA_KEY_PREFIX_BYTES, decodeKeyspaceId, decodeUserKey } from '../../../base/tree-keys.ts';
 import { readDeleteEnd, MutationKind } from '../../../log/commands/command.ts';
@@ -6,11 +6,13 @@ import { type AtomicMutation, findResult } from './atomic-mutation.ts';
 
 /**
  * All keys of a mutation without duplicates, beginning with the one that determined its range. For a deletion: its
- * interval. For a transaction with a result: only the key of that step.
+ * interval. For a transaction with a result: only the key of that step. For one without results: only its greatest key, by which a
+ * repetition finds its range.
  */
 export function touchedKeys({
   kind,
   votes,
+  omitsResults,
   checks,
   success,
   failure,
@@ -25,6 +27,7 @@ export function touchedKeys({
   if (kind !== MutationKind.transaction) return [touched(success[0].key)];
   const result = findResult({ success });
   if (result !== undefined) return [touched(result.key)];
+  if (omitsResults === true) return [touched([...checks, ...success].map(({ key }) => key).reduce(maxKey))];
   const keys = new BytesMap<TouchedKey>();
   for (const list of [checks, success, failure, votes?.keys ?? []]) {
     for (const { key } of list) keys.getOrInsertComputed(key, touched);

@@ -423,13 +423,14 @@ const RequestedCheck_fd61 = is.object({
   sealed: is.unicode,
   value: is.byteArray,
 }, 'condition', 'key');
-const RequestedStep_dbc2 = is.object({
+const RequestedStep_78e2 = is.object({
   contentType: is.byteArray,
   key: is.byteArray,
   keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
   kind: is.oneOf(1, 2, 24, 25, 26, 27, 28, 29, 3, 6),
   lease: REFINED['RequestedStep.lease'],
   needsQuota: is.boolean,
+  omitsResult: is.boolean,
   patchFlags: REFINED['RequestedStep.patchFlags'],
   restoredExpiry: is.number,
   ttlMs: REFINED['Ttl'],
@@ -442,17 +443,17 @@ const Object_928e = is.object({
   keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }),
   name: is.unicode,
 }, 'delayMs', 'id', 'keyspace', 'name');
-const TransactionRequest_e24e = is.object({
+const TransactionRequest_c748 = is.object({
   acknowledge: is.arrayOf(Delivery_a085),
   cancel: is.arrayOf(MessageStep_0ed1),
   checks: is.arrayOf(RequestedCheck_fd61),
   enqueue: is.arrayOf(PreparedMessage_3ae3),
-  failure: is.arrayOf(RequestedStep_dbc2),
+  failure: is.arrayOf(RequestedStep_78e2),
   fences: is.arrayOf(REFINED['Fence']),
   reschedule: is.arrayOf(Object_928e),
-  success: is.arrayOf(RequestedStep_dbc2),
+  success: is.arrayOf(RequestedStep_78e2),
 }, 'checks', 'failure', 'success');
-const Variant_59af = is.object({
+const Variant_ee65 = is.object({
   afterRevision: is.number,
   beforeRevision: is.number,
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
@@ -476,7 +477,7 @@ const Variant_59af = is.object({
   repeatedSince: is.number,
   tenant: is.number,
   trace: OperationTrace_d852,
-  transaction: TransactionRequest_e24e,
+  transaction: TransactionRequest_c748,
 }, 'key', 'keyspace', 'kind', 'transaction');
 const Variant_dbbf = is.object({
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
@@ -549,7 +550,7 @@ const Variant_8ed3 = is.object({
   trace: OperationTrace_d852,
   value: is.byteArray,
 }, 'key', 'keyspace', 'kind', 'value');
-const Variants_5ce3 = is.byKind({
+const Variants_c6b9 = is.byKind({
   10: Variant_3b63,
   11: Variant_3b63,
   12: Variant_5651,
@@ -569,7 +570,7 @@ const Variants_5ce3 = is.byKind({
   4: Variant_9fb4,
   5: Variant_7532,
   6: Variant_fa6f,
-  7: Variant_59af,
+  7: Variant_ee65,
   8: Variant_5365,
   9: Variant_dbbf,
 });
@@ -586,7 +587,7 @@ const KeyInterval_7c83 = is.object({
   start: is.byteArray,
 }, 'end', 'start');
 const PendingWrites_5507 = is.implementing('of the type PendingWrites', 'countKeys', 'add', 'findExcess', 'ofKey', 'listKeys', 'list');
-const TransactionState_576a = is.object({
+const TransactionState_8862 = is.object({
   changedRowsMax: is.number,
   interval: KeyInterval_7c83,
   isChecked: is.boolean,
@@ -594,9 +595,9 @@ const TransactionState_576a = is.object({
   pending: PendingWrites_5507,
   pinned: is.unicode,
   readCommitted: is.boolean,
-  writes: is.arrayOf(RequestedStep_dbc2),
+  writes: is.arrayOf(RequestedStep_78e2),
 }, 'writes');
-const StatementRequest_2675 = is.object({
+const StatementRequest_8159 = is.object({
   atomic: is.oneOf(false),
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
   cursor: is.unicode,
@@ -621,7 +622,7 @@ const StatementRequest_2675 = is.object({
   signal: AbortSignalLike_a4c7,
   tenant: is.number,
   text: is.unicode,
-  transaction: TransactionState_576a,
+  transaction: TransactionState_8862,
 }, 'parameters', 'text');
 const DeliveryMeter_a49d = is.implementing('of the type DeliveryMeter', 'payForMessage', 'refundDeliveries');
 const WriteOptions_e414 = is.object({
@@ -1413,11 +1414,11 @@ export const CLIENT = {
   queues: throws({ options: is.optional(Object_81b1) }),
   batch: throws({  }),
   operation: rejects({ idempotencyKey: is.unicode, options: is.optional(CallOptions_1bec) }),
-  execute: rejects({ operation: Variants_5ce3, signal: is.optional(AbortSignalLike_a4c7) }),
+  execute: rejects({ operation: Variants_c6b9, signal: is.optional(AbortSignalLike_a4c7) }),
   watch: throws({ query: WatchQuery_80fe, sink: WatchSink_0357 }),
 };
 export const STATEMENTS = {
-  page: rejects({ request: StatementRequest_2675 }),
+  page: rejects({ request: StatementRequest_8159 }),
 };
 export const COORDINATION = {
   grantLease: rejects({ ttlMs: is.number, options: is.optional(WriteOptions_e414) }),
@@ -1673,10 +1674,10 @@ export const REPLICAS = {
   compact: rejects({ keyspace: REFINED['KeyspaceId'], node: REFINED['NodeId'], name: is.unicode, options: is.optional(CallOptions_1bec) }),
   skipEntry: rejects({ range: REFINED['RangeId'], entry: REFINED['skipEntry(entry)'], options: is.optional(SkipEntryOptions_dca3) }),
 };
-export const SUBMIT = throws({ operation: Variants_5ce3, sink: OpSink_566c, tag: is.optional(is.number) });
+export const SUBMIT = throws({ operation: Variants_c6b9, sink: OpSink_566c, tag: is.optional(is.number) });
 export const IN_ORDER = {
   cancel: throws({ ticket: REFINED['cancel(ticket)'], serial: is.number, cause: is.anything }),
-  submit: throws({ operation: Variants_5ce3, sink: OpSink_566c, tag: is.number }),
+  submit: throws({ operation: Variants_c6b9, sink: OpSink_566c, tag: is.number }),
 };
 export const SYNC_CLIENT = {
   keyspace: throws({ name: is.unicode, codec: is.optional(REFINED['Codec']) }),

@@ -1,0 +1,90 @@
+import { isUtf8 } from 'node:buffer';
+import { checkedStep, type RequestedStep } from '@holdfast/client';
+import { compareBytes, encodeUtf8, decodeUtf8, equalBytes, formatKey, utf8 } from '@holdfast/io';
+import {
+  Char,
+  findJsonProblem,
+  skipColon,
+  skipPlain,
+  skipSpace,
+  skipString,
+  skipValue,
+} from '@holdfast/json';
+import {
+  badRequest,
+  describeRow,
+  HoldfastError,
+  KEY_BYTES_MAX,
+  OpKind,
+  VALUE_BYTES_MAX,
+} from '@holdfast/wire';
+
+/** Most keys of one request. With a check for each, they still fit into a transaction. */
+export const VALUE_OBJECT_KEYS_MAX = 10_000;
+
+const JSON_TYPE = utf8('application/json');
+
+/**
+ * Reads a JSON object as a put for each member, and yields after each. The puts are in the order of their keys, in which a tree takes
+ * them fastest. Their keys and values are views of the body, which is scanned once.
+ *
+ * @throws HoldfastError HF_BAD_REQUEST, HF_KEY_INVALID, HF_KEY_TOO_LARGE, HF_VALUE_TOO_LARGE, HF_BATCH_TOO_LARGE.
+ */
+export function* readValueObject(
+  body: Uint8Array,
+  ttlMs: RequestedStep['ttlMs'],
+): Generator<undefined, readonly RequestedStep[], undefined> {
+  const end = body.length;
+  const puts: RequestedStep[] = [];
+  let at = skipSpace(body, 0, end);
+  if (body[at] !== Char.openObject || !isUtf8(body)) throw explainSyntax(body);
+  do {
+    const nameAt = skipSpace(body, at + 1, end);
+    const nameEnd = body[nameAt] === Char.quote ? skipString(body, nameAt, end) : -1;
+    const valueAt = nameEnd < 0 ? -1 : skipColon(body, nameEnd, end);
+    const valueEnd = valueAt < 0 ? -1 : skipValue(body, valueAt, end, 0);
+    if (valueEnd < 0) throw explainSyntax(body);
+    if (puts.length === VALUE_OBJECT_KEYS_MAX)
+      throw new HoldfastError('HF_BATCH_TOO_LARGE', {
+        detail: `a request has at most ${VALUE_OBJECT_KEYS_MAX} keys`,
+      });
+    const key = readName(body, nameAt, nameEnd);
+    if (valueEnd - valueAt > VALUE_BYTES_MAX)
+      throw new HoldfastError('HF_VALUE_TOO_LARGE', { detail: nameRow(key) });
+    const value = body.subarray(valueAt, valueEnd);
+    puts.push(
+      checkedStep({ kind: OpKind.put, key, value, contentType: JSON_TYPE, ttlMs, omitsResult: true }, true),
+    );
+    at = skipSpace(body, valueEnd, end);
+    yield;
+  } while (body[at] === Char.comma);
+  if (body[at] !== Char.closeObject || skipSpace(body, at + 1, end) < end) throw explainSyntax(body);
+  puts.sort((a, b) => compareBytes(a.key, b.key));
+  const repeated = puts.find(({ key }, i) => i > 0 && equalBytes(key, puts[i - 1].key));
+  if (repeated !== undefined) throw badRequest(`the body has ${nameRow(repeated.key)} twice`);
+  return puts;
+}
+
+export function nameRow(key: Uint8Array): string {
+  return describeRow(formatKey(key));
+}
+
+/** The key that `[at, end)` has as a JSON string. */
+function readName(body: Uint8Array, at: number, end: number): Uint8Array {
+  const key =
+    skipPlain(body, at + 1, end) === end - 1
+      ? body.subarray(at + 1, end - 1)
+      : encodeUtf8(JSON.parse(decodeUtf8(body.subarray(at, end)) ?? '') as string);
+  if (key === undefined || key.length === 0) throw new HoldfastError('HF_KEY_INVALID');
+  if (key.length > KEY_BYTES_MAX) throw new HoldfastError('HF_KEY_TOO_LARGE');
+  return key;
+}
+
+function explainSyntax(body: Uint8Array): HoldfastError {
+  const problem = findJsonProblem(body);
+  return badRequest(
+    problem === undefined
+      ? 'the body must be an object with at least one key and its value'
+      : `the body is not valid JSON: ${problem}`,
+  );
+}

@@ -19,13 +19,13 @@ import { WEBHOOK_METRICS } from '../../apps/gateway/src/core/webhooks.ts';
 
 const HEAD = `# Metrics
 
-Generated from the tables in the code by \`UPDATE=1 npx vitest run tests/unit/telemetry/metrics-page.spec.ts\`.
+<!-- Generated from the tables in the code by: UPDATE=1 npx vitest run tests/unit/telemetry/metrics-page.spec.ts -->
 
-Every process serves its metrics at \`/metrics\` in the Prometheus text format, without a token unless \`HOLDFAST_METRICS_TOKEN\` is set. Only that token, and at a gateway without one that of an administrator, shows the labels \`tenant\`, \`keyspace\` and \`queue\`; other readers get their total as \`other\`. Names follow the conventions of Prometheus; where OpenTelemetry's semantic conventions define a metric, it has their name in the form of Prometheus.
+Every process serves its metrics at \`/metrics\` in the Prometheus text format. They need no token unless \`HOLDFAST_METRICS_TOKEN\` is set.
 
-- Counters end in \`_total\` and begin at 0 with the process. Use \`rate()\`.
-- Histograms have a bucket for each doubling from 250 us to 65 s. Use \`histogram_quantile()\`; a quantile is right to a factor of two.
-- The number of series is bounded: routes are patterns, and labels that users can choose have a limit.
+The labels \`tenant\`, \`keyspace\` and \`queue\` are shown only with that token, or to an administrator at a gateway that has none. Other readers get their total as \`other\`. The number of series is bounded.
+
+Histograms have a bucket for each doubling from 250 µs to 65 s, so a quantile is accurate to a factor of two.
 `;
 
 interface Section {

@@ -43,7 +43,7 @@ const UNLISTED: Readonly<Record<string, readonly string[]>> = {
     'SPANS_MAX',
     'STREAMED_ROWS_MAX',
   ],
-  'libs/features/backup': ['MANIFEST_BYTES_MAX', 'READS_MAX'],
+  'libs/features/backup': ['LOG_LAG_MS_MAX', 'MANIFEST_BYTES_MAX', 'READS_MAX'],
   'libs/features/deno-kv': ['PART_FIELDS_MAX', 'REQUEST_FIELDS_MAX'],
   'libs/features/webhooks': ['WEBHOOK_HELD_BYTES_MAX'],
   'libs/server/access': ['LOOKUPS_MAX', 'TENANTS_MAX'],

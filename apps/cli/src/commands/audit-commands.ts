@@ -11,7 +11,7 @@ import {
   DATA_ACCESS_LEVELS,
   toOtlpLogs,
 } from '@holdfast/audit';
-import { decodeFileChunks, EncodingError, splitLines } from '@holdfast/io';
+import { decodeFileChunks, EncodingError, formatCount, splitLines } from '@holdfast/io';
 import { StrictParser } from '@holdfast/json';
 import { type Command, InvalidArgumentError, Option } from 'commander';
 import { ClusterError } from '../cluster-error.ts';
@@ -212,7 +212,7 @@ function findRejection(text: string, contentType: string | null): string | undef
     readonly partialSuccess?: { readonly rejectedLogRecords?: string | number };
   };
   const rejected = Number(partialSuccess?.rejectedLogRecords ?? 0);
-  return rejected === 0 ? undefined : `it rejected ${rejected} records`;
+  return rejected === 0 ? undefined : `it rejected ${formatCount(rejected, 'record')}`;
 }
 
 type Verification = ReturnType<ChainVerifier['finish']>;
@@ -246,7 +246,9 @@ async function verify(options: VerifyOptions, output: Output): Promise<void> {
   else if (problems.length > 0) output.line(problems.join('\n'));
   else if (first === undefined || head === undefined) output.line('The audit log is empty.');
   else
-    output.line(`${records} records since ${quote(first.time)} are intact. The head is ${formatLink(head)}`);
+    output.line(
+      `${formatCount(records, 'record')} since ${quote(first.time)} ${records === 1 ? 'is' : 'are'} intact. The head is ${formatLink(head)}`,
+    );
   if (problems.length === 0) return;
   const detail = 'the audit log has been changed, or records are missing';
   throw new ClusterError({ status: 409, code: 'audit', detail, outcome: 'not_applied' });

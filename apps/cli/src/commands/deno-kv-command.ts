@@ -1,4 +1,5 @@
 import { existsSync } from 'node:fs';
+import { formatCount } from '@holdfast/io';
 import type { Command } from 'commander';
 import { EXIT } from '../cluster-error.ts';
 import type { ConnectionOptions } from '../connection.ts';
@@ -57,6 +58,9 @@ async function importDenoKv(source: string, options: DenoKvOptions, output: Outp
     onProgress: (entries) => progress.update(0, entries),
   });
   if (json) output.json({ written, refused });
-  else output.line(`${written} entries written${refused === 0 ? '' : `, ${refused} refused`}`);
+  else
+    output.line(
+      `${formatCount(written, 'entry', 'entries')} written${refused === 0 ? '' : `, ${refused} refused`}`,
+    );
   if (refused > 0) process.exitCode = EXIT.refused;
 }

@@ -3,6 +3,7 @@ import { mkdir, writeFile } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
 import { createInterface } from 'node:readline/promises';
 import type { Comparison } from '@holdfast/client';
+import { formatCount } from '@holdfast/io';
 import { compareDeclaration, type CompareDeclarationOptions, type Declaration } from '@holdfast/migrate/node';
 import type { Command } from 'commander';
 import { EXIT } from '../cluster-error.ts';
@@ -52,7 +53,7 @@ export function addGenerateCommands(addCommand: (name: string) => Command, outpu
       const { obstacles, violations } = result;
       for (const { keyspace, rows, invalidRows, complete } of json === true ? [] : violations)
         output.line(
-          `${keyspace}: ${invalidRows} of ${complete ? '' : 'the first '}${rows} rows violate the new schema`,
+          `${keyspace}: ${invalidRows} of ${complete ? '' : 'the first '}${formatCount(rows, 'row')} ${invalidRows === 1 ? 'violates' : 'violate'} the new schema`,
         );
       // The rename of an object can raise questions about its fields.
       while (result.questions.length > 0) {

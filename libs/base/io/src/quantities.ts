@@ -14,6 +14,6 @@ export function parseAgoMs(text: string): number | undefined {
 }
 
 /** `1 row`, `2 rows`. */
-export function formatCount(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`;
+export function formatCount(count: number, noun: string, plural: string = `${noun}s`): string {
+  return `${count} ${count === 1 ? noun : plural}`;
 }

@@ -67,6 +67,11 @@ it('does not advise starting the nodes that a recovery has given up', () => {
   ]);
 });
 
+it('warns against starting a lost machine for the sake of its gateway', () => {
+  const { findings } = verdict({ gateways: [{ url: 'https://lost:8080', isUp: false }] as never });
+  expect(findings).toMatchObject([{ kind: 'gateway-down', advice: expect.stringMatching(/^Never start/) }]);
+});
+
 describe('the verdict on a cluster', () => {
   it('is healthy, with how many nodes may fail', () => {
     expect(verdict({})).toEqual({

@@ -279,7 +279,8 @@ function gatewayFindings({ gateways, unknownOutcomes }: ClusterPicture): readonl
       level: gateways.some(({ isUp }) => isUp) ? 'warning' : 'critical',
       title: `The gateway ${url} does not respond`,
       effect: 'Requests over HTTP have to go to another gateway.',
-      advice: 'Start its process again.',
+      // `holdfast run` would also start the node beside it.
+      advice: 'Never start a machine that a recovery has given up. On any other, start the gateway again.',
     }));
   if (unknownOutcomes > 0) {
     findings.push({

@@ -48,7 +48,7 @@ export async function listKeyVersions(
   const get = { kind: OpKind.getRevision, keyspace, key: utf8(key) };
   const present = await execute(world, get, signal).catch((cause: unknown) => {
     if (!hasCode(cause, 'HF_KEYSPACE_NOT_FOUND')) throw cause;
-    const detail = `there is no keyspace ${keyspace}. If the keyspace was deleted, restore it with --before and the revision from: holdfast audit --action keyspace.delete --json`;
+    const detail = `there is no keyspace ${keyspace}. If the keyspace was deleted, restore it with --before and the revision from: holdfast audit --action keyspace.delete --keyspace ${keyspace} --json`;
     throw new HoldfastError('HF_NOT_FOUND', { detail, cause });
   });
   for (let hasWaited = false; ; hasWaited = true) {

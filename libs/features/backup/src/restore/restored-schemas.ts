@@ -55,7 +55,7 @@ export async function checkRestoredRows(
         row.key,
       );
       if (violation === undefined) continue;
-      const detail = `nothing was restored, because in the row ${quote(row.key)} of the backup, ${describeViolation(violation)}`;
+      const detail = `nothing was restored, because in the row ${quote(row.key)} of the backup, ${describeViolation(violation)}. Restore with --to into another keyspace, then copy the rows in a valid form with INSERT … SELECT`;
       throw new HoldfastError('HF_SCHEMA_VIOLATION', { detail });
     }
   }

@@ -84,7 +84,11 @@ async function main(): Promise<void> {
     );
     const order = round % 2 === 0 ? [...stores.keys()] : [...stores.keys()].reverse();
     for (const [task, name] of names.entries())
-      for (const i of order) runs[task][i].push(await measure(stores[i], tasks[i], name));
+      for (const i of order) {
+        const run = await measure(stores[i], tasks[i], name);
+        runs[task][i].push(run);
+        console.error(`round ${round + 1}, ${name}, ${stores[i].name}: ${toFigure(run.seconds)} s`);
+      }
   }
   const table: Record<string, object> = {};
   for (const [task, name] of names.entries()) {

@@ -379,7 +379,7 @@ def test_the_commands_write_check_and_ask(db: Client, name: str, tmp_path: Path)
     db.keyspace(name).set("a", {"nick": "ada"})
 
     unasked = run("new", field="handle")
-    assert unasked.stdout == f"{name}: 1 of 1 rows violate the new schema\n"
+    assert unasked.stdout == f"{name}: 1 of 1 row violates the new schema\n"
     assert f"--drop {name}.nick, or --rename {name}.nick=handle" in unasked.stderr
     assert unasked.returncode != 0
     user, terminal = pty.openpty()

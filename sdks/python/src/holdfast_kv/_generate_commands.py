@@ -39,7 +39,11 @@ def _run_new(db: Client, args: argparse.Namespace) -> None:
     first = result = _compare(db, args, count_violations=True, **decisions)
     for count in [] if args.json else first.violations:
         rows = count.rows if count.complete else f"the first {count.rows}"
-        print(f"{count.keyspace}: {count.invalid_rows} of {rows} rows violate the new schema")
+        noun, verb = (
+            "row" if count.rows == 1 else "rows",
+            "violates" if count.invalid_rows == 1 else "violate",
+        )
+        print(f"{count.keyspace}: {count.invalid_rows} of {rows} {noun} {verb} the new schema")
     # The rename of an object can raise questions about its fields.
     while result.questions:
         _ask(result.questions, decisions["drop"], decisions["rename"])

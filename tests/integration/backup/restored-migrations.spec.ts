@@ -147,6 +147,18 @@ it.each([{}, { rollback: false, overwrite: true }, { part: { keyspace: 'a', pref
 );
 
 it(
+  'names the backups from before a recovery too, if none has the moment',
+  World.test(async (world) => {
+    await loseRecords(world);
+    await world.backUp();
+    const options = { part: { keyspace: 'a' }, rollback: true, before: 2 };
+    await expect(restoreBackup(world.backups, options)).rejects.toThrow(
+      /The backups cover one moment.*Across a recovery, they also cover one moment/,
+    );
+  }),
+);
+
+it(
   'records the restore of a backup whose migrations a recovery has lost',
   World.test(async (world) => {
     await loseRecords(world, utf8(governanceKey('a')));

@@ -183,7 +183,7 @@ describe('jobs', () => {
     );
   });
 
-  it('show what a rollback takes from a keyspace besides rows', async () => {
+  it('show what a rollback changes in a keyspace besides rows', async () => {
     await create('stripped');
     await db.indexes.create('stripped', 'kept', ['n'], { where: 'n > 0' });
     await db.schemas.set('stripped', { type: 'object' });
@@ -207,6 +207,11 @@ describe('jobs', () => {
       doubt,
     ]);
     expect(await listEffects(' --prefix a')).toEqual([doubt]);
+    await succeed('keyspace delete stripped --yes');
+    await create('stripped');
+    expect(await listEffects()).toEqual(
+      expect.arrayContaining(['The index "kept" would be added.', 'The schema would be added.']),
+    );
     await succeed('keyspace delete stripped --yes');
   });
 

@@ -97,7 +97,8 @@ export function backupAt(
   throw new HoldfastError('HF_NOT_FOUND', { detail: `no backup has the state of ${moment}. ${coverage}` });
 }
 
-function describeIntervals(own: readonly CatalogEntry[], log: readonly Segment[]): string {
+/** The moments that the backups and the log of one identity can restore; empty if there are none. */
+export function describeIntervals(own: readonly CatalogEntry[], log: readonly Segment[]): string {
   // A time names the end of its millisecond, which the last revision usually has not reached.
   return restorableIntervals(own, log)
     .slice(-NAMED_MAX)

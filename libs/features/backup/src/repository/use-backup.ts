@@ -1,4 +1,4 @@
-import { HoldfastError } from '@holdfast/wire';
+import { hasCode, HoldfastError, withDetail } from '@holdfast/wire';
 import { isOwnMarker } from '../cluster/history-marker.ts';
 import { readIdentity } from '../cluster/identity.ts';
 import { DamagedObjectError } from '../objects/damaged-object-error.ts';
@@ -8,8 +8,8 @@ import { readChain, readManifest } from '../format/read-manifests.ts';
 import { LOG, segmentsPrefix } from '../format/segment-id.ts';
 import { continuation, listSegments, reach } from '../log/segments.ts';
 import type { BackupWorld, ChosenBackup, TaskOptions } from '../task.ts';
-import { type Catalog, readCatalog, requireParts } from './catalog.ts';
-import { backupAt, latestBackup } from './choose-backup.ts';
+import { type Catalog, type CatalogEntry, readCatalog, requireParts } from './catalog.ts';
+import { backupAt, describeIntervals, latestBackup } from './choose-backup.ts';
 import { RepositoryLock } from './lock.ts';
 import { readLog } from './read-log.ts';
 
@@ -107,10 +107,20 @@ async function choose(world: BackupWorld, wanted: Wanted): Promise<readonly stri
     const last = catalog.entries.findLast((one) => one.identity === identity && one.revision <= bound);
     if (last !== undefined) revision = Math.min(bound, reach(log, last.revision));
   }
-  const chosen =
-    revision === undefined
-      ? latestBackup(catalog, chooser)
-      : backupAt(catalog, chooser, revision, log, ({ keyId }) => canRead(world, keyId));
+  let chosen: CatalogEntry;
+  try {
+    chosen =
+      revision === undefined
+        ? latestBackup(catalog, chooser)
+        : backupAt(catalog, chooser, revision, log, ({ keyId }) => canRead(world, keyId));
+  } catch (error) {
+    if (!hasCode(error, 'HF_NOT_FOUND') || wanted.includesEarlier !== true || fromCluster !== undefined)
+      throw error;
+    const others = await describeOtherIdentities(world, catalog, identity, signal);
+    throw others === ''
+      ? error
+      : withDetail(error, `${error.detail}. Across a recovery, they also cover ${others}`);
+  }
   const end = reach(log, chosen.revision);
   if (revision === undefined && log.some((segment) => segment.revision > end)) {
     const problem = `it has a gap after ${formatMoment(end)}. Its later changes cannot be restored: name a moment before that, or a backup`;
@@ -132,6 +142,29 @@ async function findIdentity(
   for (const { identity, marker } of newest.sort((a, b) => b.revision - a.revision))
     if (await isOwnMarker(world, marker, signal)) return identity;
   return own;
+}
+
+/** The moments that this cluster can restore from the backups of its identities besides `chosen`; empty if there are none. */
+async function describeOtherIdentities(
+  world: BackupWorld,
+  { entries }: Catalog,
+  chosen: string | undefined,
+  signal: Wanted['signal'],
+): Promise<string> {
+  const own = await readIdentity(world, signal);
+  const readable = entries.filter(({ identity, keyId }) => identity !== chosen && canRead(world, keyId));
+  const intervals: string[] = [];
+  for (const [identity, backups] of Map.groupBy(readable, (entry) => entry.identity)) {
+    if (identity !== own && !(await isOwnMarker(world, backups[backups.length - 1].marker, signal))) continue;
+    const log = await readLog(world, identity, signal);
+    intervals.push(
+      describeIntervals(
+        backups,
+        log.filter(({ damage, keyId }) => damage === undefined && canRead(world, keyId)),
+      ),
+    );
+  }
+  return intervals.filter((text) => text !== '').join(', ');
 }
 
 async function tryLock(

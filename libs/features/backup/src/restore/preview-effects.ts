@@ -9,7 +9,7 @@ import type { RestoreMode } from './restore-request.ts';
 import { backedUpIndexes, currentIndexes, type IndexDefinition } from './restored-indexes.ts';
 import { currentSchema } from './restored-schemas.ts';
 
-/** What a strong keyspace loses besides rows if a restore replaces it, as sentences. The restore of a prefix replaces nothing. */
+/** What a strong keyspace gains and loses besides rows if a restore replaces it, as sentences. The restore of a prefix replaces nothing. */
 export async function previewEffects(
   world: BackupWorld,
   { keyspace: source, prefix }: BackedUpRows,
@@ -19,17 +19,26 @@ export async function previewEffects(
 ): Promise<readonly string[]> {
   if (prefix.length > 0) return [];
   const effects: string[] = [];
-  if (mode === 'rollback') {
-    const restored = new Map(backedUpIndexes(indexes, source.id).map((index) => [index.name, index]));
-    for (const index of await currentIndexes(world, target.id as KeyspaceId, signal)) {
-      const old = restored.get(index.name);
-      if (old === undefined || toText(old) !== toText(index))
-        effects.push(describeLoss(`The index ${JSON.stringify(index.name)}`, old));
-    }
-    const old = schemas.find(({ keyspace }) => keyspace === source.id)?.definition?.text;
-    const schema = (await currentSchema(world, target.id, signal))?.source;
-    if (schema !== undefined && schema !== old) effects.push(describeLoss('The schema', old));
-  }
+  const restored = new Map(backedUpIndexes(indexes, source.id).map((index) => [index.name, toText(index)]));
+  const current = new Map(
+    (await currentIndexes(world, target.id as KeyspaceId, signal)).map((index) => [
+      index.name,
+      toText(index),
+    ]),
+  );
+  const compare = (subject: string, now: string | undefined, then: string | undefined): void => {
+    // The other modes keep the definitions that the keyspace has.
+    if (now === then || mode !== 'rollback') return;
+    if (now === undefined) effects.push(`${subject} would be added.`);
+    else
+      effects.push(
+        `${subject} would ${then === undefined ? 'be removed' : 'return to its earlier definition'}.`,
+      );
+  };
+  for (const name of new Set([...current.keys(), ...restored.keys()]))
+    compare(`The index ${JSON.stringify(name)}`, current.get(name), restored.get(name));
+  const schema = schemas.find(({ keyspace }) => keyspace === source.id)?.definition?.text;
+  compare('The schema', (await currentSchema(world, target.id, signal))?.source, schema);
   for (const { kind, name, failure } of await listFeeds(
     world,
     { companion: companionName(target) },
@@ -40,10 +49,6 @@ export async function previewEffects(
     if (failure === undefined) effects.push(`${subject} ${mode === 'rollback' ? 'would' : 'may'} fail.`);
   }
   return effects;
-}
-
-function describeLoss(subject: string, restored: unknown): string {
-  return `${subject} would ${restored === undefined ? 'be removed' : 'return to its earlier definition'}.`;
 }
 
 function toText({ fields, where, unique, global }: IndexDefinition): string {

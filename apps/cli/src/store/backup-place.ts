@@ -9,6 +9,7 @@ import {
   type PlaceAddress,
 } from '@holdfast/backup/node';
 import { decodeFile, isLoopback, parseHost } from '@holdfast/io';
+import { hasCode, withDetail } from '@holdfast/wire';
 import { ClusterError } from '../cluster-error.ts';
 import {
   type ConnectionOptions,
@@ -40,7 +41,7 @@ export function withBackups<T>(
 ): Promise<T> {
   return withPlace(place, async (objects) => {
     const target = resolveTarget(options, process.env);
-    await using client = await connectToNodes(isGateway(target) ? await findNodes(target) : target);
+    await using client = await (isGateway(target) ? connectThrough(target) : connectToNodes(target));
     return await work(backupWorld(client, objects, readKeys(options.keyFile)));
   });
 }
@@ -81,6 +82,23 @@ function toDamage(error: unknown): unknown {
   const { object, problem } = error;
   const detail = `${object}: ${problem}`;
   return new ClusterError({ status: 500, code: 'HF_CORRUPTION', detail, outcome: 'not_applied' });
+}
+
+const NODE_CREDENTIALS_ADVICE =
+  'With a place, this command connects to the data nodes itself, and needs their credentials: HOLDFAST_CLIENT_TOKEN_FILE, ' +
+  'HOLDFAST_TLS_CERT_FILE, HOLDFAST_TLS_KEY_FILE and HOLDFAST_TLS_CA_FILE, with the files that an admin.env names. Or let the admin ' +
+  'app do the work: holdfast job start backup, holdfast job start backup-drill, or holdfast backup restore without a place';
+
+/** Connects to the nodes that a gateway names. Its caller usually has only the credentials for that gateway. */
+async function connectThrough(gateway: Target): ReturnType<typeof connectToNodes> {
+  const nodes = await findNodes(gateway);
+  try {
+    return await connectToNodes(nodes);
+  } catch (error) {
+    const isMissing = nodes.tls === undefined || clientToken() === undefined;
+    if (!isMissing || !hasCode(error, 'HF_UNAVAILABLE', 'HF_UNAUTHENTICATED')) throw error;
+    throw withDetail(error, `${error.detail ?? error.info.title}. ${NODE_CREDENTIALS_ADVICE}`);
+  }
 }
 
 /** The nodes need `HOLDFAST_CLIENT_TOKEN`. Those of a local cluster accept its root key, which is never sent to other machines. */

@@ -69,7 +69,17 @@ it('does not advise starting the nodes that a recovery has given up', () => {
 
 it('warns against starting a lost machine for the sake of its gateway', () => {
   const { findings } = verdict({ gateways: [{ url: 'https://lost:8080', isUp: false }] as never });
-  expect(findings).toMatchObject([{ kind: 'gateway-down', advice: expect.stringMatching(/^Never start/) }]);
+  expect(findings).toMatchObject([
+    { kind: 'gateway-down', advice: expect.stringContaining('unless a recovery') },
+  ]);
+});
+
+it('is failing while a keyspace refuses writes after a recovery', () => {
+  const reports = [{ id: 1, recoveringKeyspaces: 2, ranges: [], security: {} }] as never;
+  expect(verdict({ reports })).toMatchObject({
+    health: 'failing',
+    findings: [{ title: '2 keyspaces have accepted only deletions since a recovery' }],
+  });
 });
 
 describe('the verdict on a cluster', () => {

@@ -1,6 +1,6 @@
 import { expiresSoon, type Fault, type NodeReport } from '@holdfast/service';
 import type { GatewayFigures, NodeFigures, RangeRow } from '../console/messages.ts';
-import { type Backlog, backlogFindings } from './backlog-findings.ts';
+import { type Backlog, backlogFindings, have } from './backlog-findings.ts';
 import { type BackupState, findBackupProblems } from './backup-findings.ts';
 import { CERTIFICATE_MS_MIN } from './process-conditions.ts';
 import { aboutProcess } from './process-monitor.ts';
@@ -42,6 +42,7 @@ export function judgeHealth(seen: ClusterPicture): Verdict {
   const present = [
     ...membersFindings(picture),
     ...lostFindings(lost),
+    ...recoveringFindings(picture.reports),
     ...leaderFindings(ranges),
     ...picture.reports.flatMap((report) => [...reportFindings(report, picture.atMs)]),
     ...faultFindings(faults),
@@ -126,6 +127,21 @@ function lostFindings(lost: readonly NodeFigures[]): readonly Finding[] {
       effect:
         'The cluster removes lost nodes within a minute, unless a leaderless keyspace has no complete replica.',
       advice: 'Never start a lost node again. Add new nodes instead.',
+    },
+  ];
+}
+
+function recoveringFindings(reports: readonly NodeReport[]): readonly Finding[] {
+  const count = Math.max(0, ...reports.map(({ recoveringKeyspaces = 0 }) => recoveringKeyspaces));
+  if (count === 0) return [];
+  return [
+    {
+      kind: 'keyspace-recovering',
+      level: 'critical',
+      title: `${have(count, 'keyspace')} accepted only deletions since a recovery`,
+      effect: 'Other writes fail until the unique indexes and the schema hold again.',
+      advice:
+        'A gateway repairs them within a minute. If this lasts, holdfast index list names the rows that conflict.',
     },
   ];
 }
@@ -280,7 +296,7 @@ function gatewayFindings({ gateways, unknownOutcomes }: ClusterPicture): readonl
       title: `The gateway ${url} does not respond`,
       effect: 'Requests over HTTP have to go to another gateway.',
       // `holdfast run` would also start the node beside it.
-      advice: 'Never start a machine that a recovery has given up. On any other, start the gateway again.',
+      advice: 'Start it again, unless a recovery has given up its machine.',
     }));
   if (unknownOutcomes > 0) {
     findings.push({

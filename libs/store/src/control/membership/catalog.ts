@@ -170,6 +170,11 @@ export class Catalog implements Service {
     return this.#keyspaces.hasLimits || this.#recovered.refusals.size > 0;
   }
 
+  /** The number of keyspaces that accept no values after a recovery. */
+  get recoveringCount(): number {
+    return this.#recovered.refusals.size;
+  }
+
   /** Why a keyspace accepts no values after a recovery; undefined: it does. */
   findRecovering(id: number): string | undefined {
     return this.#recovered.refusals.get(id);

@@ -37,14 +37,14 @@ export class GatewayClient extends Client {
   readonly migrations: Migrations;
 
   /** Use `connect` or `open`. @internal */
-  constructor(options: RestOptions, defaultHolder?: string) {
+  constructor(
+    options: RestOptions,
+    defaultHolder?: string,
+    flow = new FlowControl(options, options.random, options.observer),
+  ) {
     const { clock, random, isolatesCalls } = options;
     // Proxies may repeat any write when its connection ends, so each one needs a key.
-    const rest = new RestTransport(
-      options,
-      new FlowControl(options, random, options.observer),
-      new IdempotencyKeys(random),
-    );
+    const rest = new RestTransport(options, flow, new IdempotencyKeys(random));
     const adminRoutes = new AdminRoutes(rest.routes, random);
     const coordinationRoutes = new CoordinationRoutes(rest.routes, random);
     super({

@@ -1,6 +1,8 @@
-import { decodeUtf8, EMPTY_BYTES, utf8 } from '@holdfast/io';
+import { decodeUtf8, EMPTY_BYTES, Prng, utf8 } from '@holdfast/io';
 import { expect, it } from 'vitest';
 import { VirtualClock } from '../../testing/virtual-clock.ts';
+import { FlowControl } from '../base/flow/flow-control.ts';
+import { Claim, LANE } from '../base/flow/lane.ts';
 import { PIPELINE_CALLS_MAX } from '../base/limits.ts';
 import type { HttpAnswer, HttpExchange, HttpRequest, HttpStreamReader } from './http-exchange.ts';
 import { PipeliningExchange } from './pipelining-exchange.ts';
@@ -44,13 +46,17 @@ function setUp() {
     },
     close() {},
   };
-  const exchange = new PipeliningExchange(http, clock);
+  const flow = new FlowControl({ clock, deadlineMs: 5000 }, new Prng(1));
+  const exchange = new PipeliningExchange(http, clock, flow.pipelines);
   const outcomes: Record<string, string> = {};
-  const send = (target: string, more: Partial<HttpRequest> = {}) =>
-    exchange.send(
+  const send = (target: string, more: Partial<HttpRequest> = {}) => {
+    const claim = new Claim().begin(LANE.reads, 1, 'never', clock.monotonicMs());
+    flow.take(claim, claim.sinceMs);
+    return exchange.send(
       { method: 'GET', target, headers: {}, body: undefined, canPipeline: true, ...more },
       (outcome) => {
         expect(outcomes[target]).toBeUndefined();
+        flow.complete(claim);
         outcomes[target] =
           outcome.kind === 'answer'
             ? `${outcome.status}${decodeUtf8(outcome.body)}`
@@ -59,6 +65,7 @@ function setUp() {
               : 'unsent';
       },
     );
+  };
   const sendAll = async (...targets: readonly string[]) => {
     const cancels = targets.map((target) => send(target));
     await clock.run(0);

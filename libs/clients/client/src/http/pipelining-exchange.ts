@@ -1,4 +1,5 @@
 import { type Cancel, type Clock, asError } from '@holdfast/io';
+import type { PipelineFormer } from '../base/flow/pipeline-former.ts';
 import {
   PIPELINE_CALLS_MAX,
   PIPELINE_CHARS_MAX,
@@ -17,33 +18,24 @@ import type {
 import { formatPipelined, pipelineRequest } from './pipeline-codec.ts';
 import { type PipelineSink, PipelineStream } from './pipeline-stream.ts';
 
-/**
- * Calls are collected for up to `ms` milliseconds while so many requests are open, so that slow ones cannot take all connections. The
- * same holds for a few calls behind more than `calls` others: responses arrive in parts, and pipelines would get ever smaller (the silly
- * window syndrome of RFC 813). While calls queue in the cluster, they may wait here for as long instead, up to `msMax`, because a busy
- * gateway handles a large pipeline at a much lower cost for each call.
- */
-const LINGER = { ms: 5, msMax: 25, requests: 32, calls: 8 } as const;
-/** A turn sends half of the unanswered calls, or at least so many, so that the client and the cluster do not wait for each other. */
-const TURN_CALLS_MIN = 32;
+/** While so many requests are open, calls are collected too, so that slow ones cannot take all connections. */
+const OPEN_REQUESTS_MAX = 32;
 /** How long calls are sent alone after a pipeline was refused as a whole, or has failed before its first line, in milliseconds. */
 const PAUSE_MS = { refused: 60_000, failed: 1000 } as const;
-/** The weight of the last response in moving averages. */
+/** The weight of the last response in the average size. */
 const SMOOTHING = 1 / 64;
 const GIVEN_UP = new Error('given up');
 
 type Outcome = HttpAnswer | HttpFailure;
 
-interface Call {
+/** One attempt of a call, until its response. */
+interface Member {
   readonly request: HttpRequest;
   /** Undefined when it has ended. */
   done: ((outcome: Outcome) => void) | undefined;
-  /** Its position among the calls that were sent, from 1. */
-  sequence: number;
-  sentAtMs: number;
   /** At most one of these two carries it. */
   alone: HttpSending | undefined;
-  pipeline: PipelineStream<Call> | undefined;
+  pipeline: PipelineStream<Member> | undefined;
   index: number;
 }
 
@@ -51,25 +43,22 @@ interface Call {
  * Sends the concurrent requests for one gateway together, as `POST /v1/pipeline` (ADR 0156). Each one ends as it would alone, so
  * deadlines, retries and failover remain with the callers of this exchange.
  *
- * It has no window: a pipeline consists of the calls to which the flow control has given room since the previous one (ADR 0172).
+ * The window of the client decides which calls leave together, and when (ADR 0172).
  */
-export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
+export class PipeliningExchange implements HttpExchange, PipelineSink<Member> {
   readonly #http: HttpExchange;
   readonly #clock: Clock;
+  readonly #former: PipelineFormer;
   /** The unsent calls, oldest first. */
-  readonly #queue = new Set<Call>();
-  #sentSequence = 0;
-  /** That of the newest call that was answered, so that a slow call stops counting when a later one has passed it. */
-  #answeredSequence = 0;
+  readonly #queue = new Set<Member>();
   #openRequests = 0;
   #averageBytes = 0;
-  /** Of the calls that were answered. Their difference is the time in queues, as in TCP Vegas. The least one follows a longer route slowly. */
-  readonly #roundTripMs = { average: 0, least: Number.POSITIVE_INFINITY };
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
   #isPlanned = false;
   #cancelLinger: Cancel | undefined;
 
-  constructor(http: HttpExchange, clock: Clock) {
+  constructor(http: HttpExchange, clock: Clock, former: PipelineFormer) {
+    this.#former = former;
     this.#http = http;
     this.#clock = clock;
   }
@@ -77,11 +66,9 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   send(request: HttpRequest, done: (outcome: Outcome) => void): HttpSending {
     if (request.canPipeline !== true || (request.body?.length ?? 0) > PIPELINED_REQUEST_BYTES_MAX)
       return this.#http.send(request, done);
-    const call: Call = {
+    const call: Member = {
       request,
       done,
-      sequence: 0,
-      sentAtMs: 0,
       alone: undefined,
       pipeline: undefined,
       index: 0,
@@ -103,12 +90,12 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
     this.#http.close();
   }
 
-  answered(call: Call, response: HttpAnswer | 'alone'): void {
+  answered(call: Member, response: HttpAnswer | 'alone'): void {
     if (response === 'alone') this.#sendAlone(call);
     else this.#finish(call, response);
   }
 
-  ended(unanswered: readonly Call[], outcome: Outcome | undefined, hasOpened: boolean): void {
+  ended(unanswered: readonly Member[], outcome: Outcome | undefined, hasOpened: boolean): void {
     this.#openRequests--;
     const isRefused = outcome?.kind === 'answer' && isRefusal(outcome);
     if (outcome !== undefined && !hasOpened)
@@ -121,7 +108,7 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
       }
       call.pipeline = undefined;
       this.#queue.add(call);
-      this.#advance(call.sequence);
+      this.#plan();
     }
   }
 
@@ -135,11 +122,9 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
 
   readonly #flushOrLinger = (): void => {
     this.#isPlanned = false;
-    const ahead = this.#sentSequence - this.#answeredSequence;
-    const lingers = this.#openRequests >= LINGER.requests || ahead > Math.max(LINGER.calls, this.#queue.size);
-    const { average, least } = this.#roundTripMs;
-    const lingerMs = Math.min(LINGER.msMax, Math.max(LINGER.ms, average - least));
-    if (lingers && !this.#isPaused) this.#cancelLinger ??= this.#clock.schedule(lingerMs, this.#flush);
+    const lingers = this.#openRequests >= OPEN_REQUESTS_MAX || this.#former.lingers(this.#queue.size);
+    if (lingers && !this.#isPaused)
+      this.#cancelLinger ??= this.#clock.schedule(this.#former.lingerMs, this.#flush);
     else this.#flush();
   };
 
@@ -153,33 +138,29 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
   readonly #flush = (): void => {
     this.#cancelLinger?.();
     this.#cancelLinger = undefined;
-    const byCredential = new Map<string | undefined, Call[]>();
-    const unanswered = this.#sentSequence - this.#answeredSequence + this.#queue.size;
-    const lastSequence = this.#sentSequence + Math.max(TURN_CALLS_MIN, Math.ceil(unanswered / 2));
+    const byCredential = new Map<string | undefined, Member[]>();
+    let left = this.#former.countLeaving(this.#queue.size);
     for (const call of this.#queue) {
-      if (this.#sentSequence === lastSequence) break;
+      if (left-- === 0) break;
       this.#queue.delete(call);
-      call.sequence = ++this.#sentSequence;
       const { authorization } = call.request.headers;
       const calls = byCredential.get(authorization);
       if (calls === undefined) byCredential.set(authorization, [call]);
       else calls.push(call);
     }
     for (const calls of byCredential.values()) this.#dispatch(calls);
-    if (this.#sentSequence === lastSequence) this.#plan();
+    this.#plan();
   };
 
   /** @param calls with the same credential */
-  #dispatch(calls: Call[]): void {
-    const nowMs = this.#clock.monotonicMs();
-    for (const call of calls) call.sentAtMs = nowMs;
-    if (this.#isPaused || (calls.length === 1 && this.#openRequests < LINGER.requests))
+  #dispatch(calls: Member[]): void {
+    if (this.#isPaused || (calls.length === 1 && this.#openRequests < OPEN_REQUESTS_MAX))
       for (const call of calls) this.#sendAlone(call);
     else while (calls.length > 0) this.#sendPipeline(calls);
   }
 
   /** Sends as many of the first calls as fit, and removes them from the list. */
-  #sendPipeline(calls: Call[]): void {
+  #sendPipeline(calls: Member[]): void {
     const { authorization } = calls[0].request.headers;
     const texts: string[] = [];
     for (let chars = 0; texts.length < Math.min(calls.length, PIPELINE_CALLS_MAX);) {
@@ -199,7 +180,7 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
     }
   }
 
-  #sendAlone(call: Call): void {
+  #sendAlone(call: Member): void {
     call.pipeline = undefined;
     try {
       call.alone = this.#http.send(call.request, (outcome) => {
@@ -213,40 +194,29 @@ export class PipeliningExchange implements HttpExchange, PipelineSink<Call> {
     }
   }
 
-  #isUnsent(call: Call): boolean {
+  #isUnsent(call: Member): boolean {
     return this.#queue.has(call) || (call.alone?.isUnsent?.() ?? call.pipeline?.isUnsent) === true;
   }
 
-  #cancel(call: Call): void {
+  #cancel(call: Member): void {
     if (call.alone !== undefined) return call.alone();
     this.#failLater(call, !this.#isUnsent(call), GIVEN_UP);
     this.#queue.delete(call);
     call.pipeline?.leave(call.index);
   }
 
-  #failLater(call: Call, sent: boolean, reason: unknown): void {
+  #failLater(call: Member, sent: boolean, reason: unknown): void {
     void Promise.resolve().then(() => this.#finish(call, { kind: 'failure', sent, reason: asError(reason) }));
   }
 
-  #finish(call: Call, outcome: Outcome): void {
+  #finish(call: Member, outcome: Outcome): void {
     const { done } = call;
     if (done === undefined) return;
     call.done = undefined;
-    if (outcome.kind === 'answer') this.#observe(this.#clock.monotonicMs() - call.sentAtMs, outcome);
-    this.#advance(call.sequence);
-    done(outcome);
-  }
-
-  #observe(tookMs: number, { body }: HttpAnswer): void {
-    const roundTrip = this.#roundTripMs;
-    this.#averageBytes += SMOOTHING * (body.length - this.#averageBytes);
-    roundTrip.average += SMOOTHING * (tookMs - roundTrip.average);
-    roundTrip.least = Math.min(tookMs, roundTrip.least + SMOOTHING ** 2);
-  }
-
-  #advance(sequence: number): void {
-    this.#answeredSequence = Math.max(this.#answeredSequence, sequence);
+    if (outcome.kind === 'answer')
+      this.#averageBytes += SMOOTHING * (outcome.body.length - this.#averageBytes);
     this.#plan();
+    done(outcome);
   }
 }
 

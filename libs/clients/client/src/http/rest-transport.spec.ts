@@ -18,6 +18,7 @@ import type {
   HttpSending,
   HttpStream,
 } from './http-exchange.ts';
+import { FlowControl } from '../base/flow/flow-control.ts';
 import { PipeliningExchange } from './pipelining-exchange.ts';
 import { RestCoordination } from './rest-coordination.ts';
 import { RestStatements } from './rest-statements.ts';
@@ -94,15 +95,19 @@ beforeEach(() => {
   client = new Client(parts as unknown as ClientParts);
 });
 
-function openGateway(exchange: HttpExchange = http): void {
-  client = new GatewayClient({
-    http: exchange,
-    clock,
-    random: new Prng(1),
-    observer: {},
-    token: '',
-    deadlineMs: 5000,
-  });
+function openGateway(exchange: HttpExchange = http, flow?: FlowControl): void {
+  client = new GatewayClient(
+    {
+      http: exchange,
+      clock,
+      random: new Prng(1),
+      observer: {},
+      token: '',
+      deadlineMs: 5000,
+    },
+    undefined,
+    flow,
+  );
 }
 
 const failing = (promise: Promise<unknown>): Promise<HoldfastError> =>
@@ -721,7 +726,8 @@ it.each([
   { calls: 1, blockedMs: 8000 },
   { calls: 1000, blockedMs: 8000 },
 ])('gives a gateway the whole deadline after $calls calls and $blockedMs ms of other work', async (given) => {
-  openGateway(new PipeliningExchange(http, clock));
+  const flow = new FlowControl({ clock, deadlineMs: 5000 }, new Prng(1));
+  openGateway(new PipeliningExchange(http, clock, flow.pipelines), flow);
   http.answers = [undefined];
   const burst = Array.from({ length: given.calls }, (_, i) => client.keyspace('default').set(`k${i}`, i));
   const ended = Promise.allSettled(burst);

@@ -1,6 +1,7 @@
 import type { Clock, Random } from '@holdfast/io';
 import { badRequest, DEADLINE_MS_DEFAULT } from '@holdfast/wire';
 import { GatewayClient } from '../api/gateway-client.ts';
+import { FlowControl } from '../base/flow/flow-control.ts';
 import { GatewayList } from '../http/gateway-list.ts';
 import type { HttpExchange } from '../http/http-exchange.ts';
 import { PipeliningExchange } from '../http/pipelining-exchange.ts';
@@ -34,14 +35,16 @@ export function openGateways(
   if ((tls?.cert === undefined) !== (tls?.key === undefined))
     throw badRequest('connect(): tls needs both cert and key, or neither');
   const { deadlineMs = DEADLINE_MS_DEFAULT, token = '', observer = {} } = options;
+  const flow = new FlowControl({ clock, deadlineMs }, random, observer);
   const each = origins.map((origin) => {
     const exchange = runtime.createExchange(new URL(origin), clock, tls);
-    return pipelining ? new PipeliningExchange(exchange, clock) : exchange;
+    return pipelining ? new PipeliningExchange(exchange, clock, flow.pipelines) : exchange;
   });
   const http = each.length === 1 ? each[0] : new GatewayList(each, clock);
   const isolatesCalls = runtime.hasRequestScopes && !pipelining;
   return new GatewayClient(
     { http, clock, random, observer, token, deadlineMs, traceparent, isolatesCalls },
     runtime.nameProcess?.(),
+    flow,
   );
 }

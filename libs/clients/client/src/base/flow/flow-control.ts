@@ -17,6 +17,7 @@ import type { ClientObserver } from '../observer.ts';
 import { OpList } from '../op-list.ts';
 import { CongestionWindow } from './congestion-window.ts';
 import { type Claim, LANE, Lane, type Waiter } from './lane.ts';
+import { PipelineFormer } from './pipeline-former.ts';
 
 /**
  * Decides when the calls of a client are sent (ADR 0172). A call gets room from {@link tryAcquire}, {@link acquire} or {@link take}, and
@@ -25,6 +26,7 @@ import { type Claim, LANE, Lane, type Waiter } from './lane.ts';
  * Waits are promises, so that a call continues in the asynchronous context of its caller, where traces are found.
  */
 export class FlowControl {
+  readonly pipelines = new PipelineFormer();
   readonly #lanes: readonly Lane[] = Object.values(LANE).map(() => new Lane());
   readonly #clock: Clock;
   readonly #random: Random;
@@ -113,6 +115,7 @@ export class FlowControl {
   take(claim: Claim, nowMs: number): void {
     this.#usedBytes += claim.bytes;
     this.#lanes[claim.lane].usedBytes += claim.bytes;
+    this.pipelines.admitted(claim);
     claim.sentAtMs = nowMs;
     if (claim.refusals === 0) claim.firstSentAtMs = nowMs;
     claim.isLimited = 2 * this.#usedBytes >= this.#window.bytes;
@@ -123,6 +126,7 @@ export class FlowControl {
     const nowMs = this.#clock.monotonicMs();
     if (error === undefined || isAnswer(error)) {
       this.#answeredAtMs = nowMs;
+      this.pipelines.answered(claim, nowMs);
       if (claim.isLimited) this.#window.answered(claim.bytes, claim.sentAtMs, nowMs);
     } else if (isRefusal(error)) {
       this.#window.refused(claim.sentAtMs, nowMs);
@@ -179,9 +183,10 @@ export class FlowControl {
     return this.#usedBytes < this.#window.bytes || lane.usedBytes < FLOW_LANE_RESERVE_BYTES;
   }
 
-  #free({ lane, bytes }: Claim): void {
-    this.#usedBytes -= bytes;
-    this.#lanes[lane].usedBytes -= bytes;
+  #free(claim: Claim): void {
+    this.#usedBytes -= claim.bytes;
+    this.#lanes[claim.lane].usedBytes -= claim.bytes;
+    this.pipelines.ended(claim);
   }
 
   /** When a waiting call fails, unless an answer moves the queue first. */

@@ -49,6 +49,8 @@ export class Claim {
   firstSentAtMs = 0;
   /** At least half of the window was in use when it was sent. */
   isLimited = false;
+  /** Its position among the calls that can be pipelined, from 1; 0 for any other. */
+  sequence = 0;
   refusals = 0;
   waiter: Waiter | undefined = undefined;
 

@@ -167,6 +167,7 @@ export type {
   JsonSchema,
   RowViolation,
   SchemaInfo,
+  SetSchemaOptions,
   Schemas,
   ViolationPage,
   IndexFieldOption,

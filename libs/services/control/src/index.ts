@@ -47,6 +47,7 @@ export type {
   JsonSchema,
   RowViolation,
   SchemaInfo,
+  SetSchemaOptions,
   Schemas,
   ViolationPage,
 } from './schemas/schemas.ts';

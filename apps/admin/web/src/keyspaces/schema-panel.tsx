@@ -140,7 +140,7 @@ function SchemaEditor({ keyspace, before, onClose }: SchemaEditorProps) {
     run('save', async () => {
       if (resolution?.keeps === 'stored') return onClose();
       await checkKeyspace((name) => name === keyspace);
-      const current = (await readSchema(keyspace))?.text;
+      const { text: current, version = 0 } = (await readSchema(keyspace)) ?? {};
       const stored = current === undefined ? undefined : indentedJson(current);
       if (resolution === undefined ? current !== before?.text : stored !== resolution.conflicts[0].stored) {
         conflicts.value = [{ field: undefined, mine: put.body, stored }];
@@ -148,7 +148,10 @@ function SchemaEditor({ keyspace, before, onClose }: SchemaEditorProps) {
         throw new Error('Not saved: the schema has changed since you opened it.');
       }
       try {
-        await request(schemaPath(keyspace), put);
+        await request(schemaPath(keyspace), {
+          ...put,
+          headers: { ...put.headers, 'If-Match': `"${version}"` },
+        });
         onClose();
       } catch (error) {
         problem.value = describeChangeError(error);

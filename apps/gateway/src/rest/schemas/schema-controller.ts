@@ -11,7 +11,7 @@ import {
   text,
   toJsonSchema,
 } from '@holdfast/http/openapi';
-import { badRequest, HoldfastError } from '@holdfast/wire';
+import { badRequest, Condition, HoldfastError } from '@holdfast/wire';
 import { Controller, Delete, Get, HttpCode, Param, Post, Put, Query, Req } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
 import { z } from 'zod';
@@ -20,7 +20,15 @@ import { Store } from '../../core/exchange/request-context.ts';
 import { readJsonText } from '../../core/json-body.ts';
 import { readDeadline } from '../../core/request-options.ts';
 import { runOnce } from '../../core/run-once.ts';
-import { DEADLINE, KEYSPACE, PROBLEMS, RECORDED_CALL, WRITE_PROBLEMS } from '../openapi/parts.ts';
+import {
+  CONDITION_PROBLEM,
+  DEADLINE,
+  KEYSPACE,
+  PROBLEMS,
+  RECORDED_CALL,
+  WRITE_PROBLEMS,
+} from '../openapi/parts.ts';
+import { writeCondition } from '../keys/entity-tag.ts';
 import { describedSchema, pageJson, pageSchema, schemaJson } from './schema-json.ts';
 import { FENCE, readFence } from '../coordination/write-conditions.ts';
 
@@ -28,6 +36,12 @@ const SCHEMAS: Readonly<Record<string, Json>> = {
   KeyspaceSchema: toJsonSchema(describedSchema, 'output'),
   ViolationPage: toJsonSchema(pageSchema, 'output'),
 };
+const IF_VERSION = parameter(
+  'header',
+  'If-Match',
+  'Only when this is the `version` of the schema, in quotes; `"0"`: it has none.',
+  text,
+);
 const pageQuery = z.object({ after: z.string().optional().describe('`next` of the previous page.') });
 const setQuery = pageQuery.extend({
   dry_run: z
@@ -50,7 +64,7 @@ export class SchemaController {
     summary: 'Set the schema of a keyspace',
     description:
       'From the response on, a write that would store a violating value fails with 422. Up to 10,000 existing rows are checked at once, and the others in the background.',
-    parameters: [KEYSPACE, DEADLINE, FENCE, ...RECORDED_CALL, REQUEST_ID],
+    parameters: [KEYSPACE, IF_VERSION, DEADLINE, FENCE, ...RECORDED_CALL, REQUEST_ID],
     requestBody: {
       required: true,
       content: json({
@@ -61,6 +75,7 @@ export class SchemaController {
     },
     responses: {
       ...WRITE_PROBLEMS,
+      ...CONDITION_PROBLEM,
       200: success('The schema; for a dry run, a page of invalid rows.', {
         anyOf: [ref('KeyspaceSchema'), ref('ViolationPage')],
       }),
@@ -78,7 +93,14 @@ export class SchemaController {
       return pageJson(await client.schemas.check(keyspace, { schema, after, deadlineMs }));
     if (after !== undefined) throw badRequest('"after" continues a dry run, and needs dry_run=true');
     const fenced = client.permitFence(readFence(request.headers, keyspace));
-    return changeOnce(request, () => client.schemas.set(keyspace, schema, { deadlineMs, ...fenced }));
+    const { condition, revision: ifVersion } = writeCondition(
+      request.headers['if-match'],
+      request.headers['if-none-match'],
+    );
+    if (condition !== Condition.none && condition !== Condition.revisionEquals)
+      throw badRequest('the condition of a schema is If-Match with its version');
+    const options = { deadlineMs, ...fenced, ...(condition !== Condition.none && { ifVersion }) };
+    return changeOnce(request, () => client.schemas.set(keyspace, schema, options));
   }
 
   @Get()

@@ -61,6 +61,7 @@ import type {
   DirectSchemas,
   JsonSchema,
   SchemaInfo,
+  SetSchemaOptions,
   ViolationPage,
 } from './schemas.ts';
 import type { KeyspaceInfo } from '../keyspaces/keyspaces.ts';
@@ -113,7 +114,7 @@ export class SchemaAdmin implements DirectSchemas {
   async set(
     keyspace: string | KeyspaceId,
     schema: JsonSchema,
-    options: CallOptions = {},
+    options: SetSchemaOptions = {},
   ): Promise<SchemaInfo> {
     const definition = define(schema);
     const id = await this.#findId(keyspace, options, true);
@@ -203,7 +204,7 @@ export class SchemaAdmin implements DirectSchemas {
   async #change(
     keyspace: KeyspaceId,
     wanted: SchemaDefinition | undefined | 'current',
-    options: CallOptions,
+    options: SetSchemaOptions,
   ): Promise<void> {
     await checkNotRestoring(this.#transport, options);
     const owner = await this.#keyspaces.findById(keyspace, options);
@@ -215,6 +216,15 @@ export class SchemaAdmin implements DirectSchemas {
       const definition = key === undefined ? own : { ...(own ?? ANY_ITEM), key };
       const isSame = current?.text === definition?.text && (key === undefined || current?.key !== undefined);
       if (isSame && before === undefined) return undefined;
+      const { ifVersion } = options;
+      if (
+        !isSame &&
+        ifVersion !== undefined &&
+        ifVersion !== ((await this.#describe(keyspace, options))?.version ?? 0)
+      )
+        throw new HoldfastError('HF_PRECONDITION_FAILED', {
+          detail: 'the schema has changed since it was read',
+        });
       const canRetype = !isSame && owner !== undefined && [current, definition].some(affectsBinding);
       const users = canRetype ? await this.#refuseRetyping(owner, current, definition, options) : undefined;
       const record = { keyspace, definition, previous: version === undefined ? previous : current };

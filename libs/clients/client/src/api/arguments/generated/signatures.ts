@@ -961,6 +961,12 @@ const VerifyOptions_4a5b = is.object({
   onProgress: is.callable,
   signal: AbortSignalLike_a4c7,
 });
+const SetSchemaOptions_eac5 = is.object({
+  deadlineMs: REFINED['CallOptions.deadlineMs'],
+  fence: is.explicit(REFINED['Fence']),
+  ifVersion: is.number,
+  signal: AbortSignalLike_a4c7,
+});
 const CheckOptions_d245 = is.object({
   after: is.unicode,
   deadlineMs: REFINED['CallOptions.deadlineMs'],
@@ -1543,7 +1549,7 @@ export const INDEXES = {
   verify: rejects({ keyspace: is.unicode, name: is.unicode, options: is.optional(VerifyOptions_4a5b) }),
 };
 export const SCHEMAS = {
-  set: rejects({ keyspace: is.unicode, schema: REFINED['JsonSchema'], options: is.optional(DefinitionOptions_d4b6) }),
+  set: rejects({ keyspace: is.unicode, schema: REFINED['JsonSchema'], options: is.optional(SetSchemaOptions_eac5) }),
   describe: rejects({ keyspace: is.unicode, options: is.optional(CallOptions_1bec) }),
   delete: rejects({ keyspace: is.unicode, options: is.optional(DefinitionOptions_d4b6) }),
   validate: rejects({ keyspace: is.unicode, options: is.optional(CallOptions_1bec) }),
@@ -1663,7 +1669,7 @@ export const DIRECT_INDEXES = {
 };
 export const DIRECT_SCHEMAS = {
   settle: rejects({ options: is.optional(CallOptions_1bec) }),
-  set: rejects({ keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }), schema: REFINED['JsonSchema'], options: is.optional(DefinitionOptions_d4b6) }),
+  set: rejects({ keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }), schema: REFINED['JsonSchema'], options: is.optional(SetSchemaOptions_eac5) }),
   describe: rejects({ keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }), options: is.optional(CallOptions_1bec) }),
   delete: rejects({ keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }), options: is.optional(DefinitionOptions_d4b6) }),
   validate: rejects({ keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }), options: is.optional(CallOptions_1bec) }),

@@ -1,4 +1,4 @@
-import { BytesMap, copyBriefly, EMPTY_BYTES } from '@holdfast/io';
+import { BytesMap, copyBriefly, EMPTY_BYTES, equalBytes } from '@holdfast/io';
 import {
   computingSteps,
   EntryMaker,
@@ -19,6 +19,8 @@ import {
 } from '@holdfast/expression';
 import {
   changesKey,
+  type CheckStep,
+  Condition,
   isStatementStep,
   OpKind,
   type Transaction,
@@ -145,22 +147,24 @@ export class IndexCosts {
   }
 
   *#ofTransaction(
-    { success, failure }: Transaction,
+    { checks, success, failure }: Transaction,
     isOwn: (step: TransactionStep) => boolean,
   ): Work<number> {
     let most = 0;
+    // As in an import, whose steps are performed only if there is no row to replace.
+    const areNew = failure.length === 0 && success.every((step, i) => requiresAbsence(checks.at(i), step));
     for (const list of [success, failure]) {
       const writes = list
         .filter((step) => changesKey(step.kind) && this.has(step.keyspace) && isOwn(step))
         .map(toRowWrite);
-      const steps = yield* this.#ofWrites(writes, TRANSACTION_INDEX_STEPS_MAX);
+      const steps = yield* this.#ofWrites(writes, TRANSACTION_INDEX_STEPS_MAX, areNew);
       // What a put may write, a transaction may write too.
       most = Math.max(most, writes.length > 1 ? steps : Math.min(steps, TRANSACTION_INDEX_STEPS_MAX));
     }
     return most;
   }
 
-  *#ofWrites(writes: readonly RowWrite[], stepsMax: number): Work<number> {
+  *#ofWrites(writes: readonly RowWrite[], stepsMax: number, areNew = false): Work<number> {
     let steps = 0;
     /** The documents of earlier writes, which later patches change. */
     const written =
@@ -171,7 +175,7 @@ export class IndexCosts {
     let statements: StatementPatcher | undefined;
     for (const { key, value: given, patchFlags, lease } of writes) {
       if (!this.concerns(key)) continue;
-      const found = this.#tree.get(key);
+      const found = areNew ? undefined : this.#tree.get(key);
       const row = found instanceof Promise ? yield* awaited(found) : found;
       const stays = given === undefined && lease !== undefined && lease !== (row && readLease(row.value));
       // What the tree returns can be a view that is not valid after a turn.
@@ -260,6 +264,10 @@ export class IndexCosts {
     }
     return passes * own;
   }
+}
+
+function requiresAbsence(check: CheckStep | undefined, { keyspace, key }: TransactionStep): boolean {
+  return check?.condition === Condition.absent && check.keyspace === keyspace && equalBytes(check.key, key);
 }
 
 /** The document of a row after a statement. If that fails, the row can still change until the step is applied. */

@@ -20,5 +20,5 @@ async function countEntries(earlyRows: number): Promise<number> {
 }
 
 it('takes no more steps for a split if a keyspace that stays has more index entries', async () => {
-  expect(await countEntries(8000)).toBe(await countEntries(2000));
+  expect(await countEntries(16_000)).toBe(await countEntries(2000));
 });

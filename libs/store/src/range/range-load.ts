@@ -55,14 +55,18 @@ export class RangeLoad {
     return this.queryTime.processorMs + this.otherTime.processorMs;
   }
 
-  /** Counts an operation that begins here. Requests to the range itself name no key of it. */
+  /** Samples an operation that begins here. */
   begin(reader: DataRequestReader, op: number): void {
+    if (!isOfRange(reader.kind(op))) this.samples?.count(reader, op);
+  }
+
+  /** Counts an operation that was served here. Requests to the range itself name no key of it. */
+  count(reader: DataRequestReader, op: number): void {
     const kind = reader.kind(op);
     if (isOfRange(kind)) return;
     const load = isWrite(kind) ? this.writes : this.reads;
     load.count++;
     if (load.sample.isNext()) load.sample.take(reader.keyspaceId(op), reader.key(op));
-    this.samples?.count(reader, op);
   }
 
   /** Counts the part of a transaction that another range decides. Otherwise a range with only such work would seem idle. */

@@ -86,6 +86,8 @@ export interface CallHost {
   finished(call: DataCall): void;
   /** See `written_bytes` of a response. @param answer of a transaction */
   measureWrite?(reader: DataRequestReader, op: number, answer?: Uint8Array): number;
+  /** An operation was served. */
+  executed?(reader: DataRequestReader, op: number): void;
   /** An operation was rejected. */
   refused(code: ErrorCode): void;
   /** Returns an empty builder, which is returned to the node when its frame was sent. */
@@ -111,7 +113,7 @@ export class DataCall implements Work, AnsweredCall {
   readableMs = 0;
   /** The operation with the newest response. */
   #last = 0;
-  /** Responses that were not counted yet. */
+  /** Served operations that were not counted yet. */
   readonly answered = { reads: 0, writes: 0 };
   /** Bytes of sent responses. */
   #sentBytes = 0;
@@ -269,8 +271,9 @@ export class DataCall implements Work, AnsweredCall {
     this.#open().refused(op, code, options);
     this.#host.refused(code);
     // Only a write that certainly has no effect is free.
-    if (options?.outcome === 'unknown') this.#committed(op, 0);
-    else this.#answered(op);
+    if (options?.outcome === 'unknown') this.#measure(op);
+    // A failed condition is the result of its operation.
+    this.#answered(op, code === 'HF_PRECONDITION_FAILED');
   }
 
   refuseAll(code: ErrorCode, options?: RefusalOptions): void {
@@ -402,20 +405,26 @@ export class DataCall implements Work, AnsweredCall {
   }
 
   #committed(op: number, flags: number, answer?: Uint8Array): void {
-    if ((flags & AnswerFlag.replayed) === 0)
-      this.#open().setWrittenBytes(this.#host.measureWrite?.(this.reader, op, answer) ?? 0);
+    if ((flags & AnswerFlag.replayed) === 0) this.#measure(op, answer);
     this.#answered(op);
   }
 
+  #measure(op: number, answer?: Uint8Array): void {
+    this.#open().setWrittenBytes(this.#host.measureWrite?.(this.reader, op, answer) ?? 0);
+  }
+
   /** Must follow the response: if writing that fails, the operation is still pending and can be rejected. */
-  #answered(op: number): void {
+  #answered(op: number, isServed = true): void {
     const leader = this.#leaders?.get(op);
     if (leader !== undefined) this.#answers?.hintLeader(leader);
     this.#states[op] = ANSWERED;
     this.#last = op;
     this.#remaining--;
-    if (isWrite(this.reader.kind(op))) this.answered.writes++;
-    else this.answered.reads++;
+    if (isServed) {
+      if (isWrite(this.reader.kind(op))) this.answered.writes++;
+      else this.answered.reads++;
+      this.#host.executed?.(this.reader, op);
+    }
     if (!this.#flushOwed) {
       this.#flushOwed = true;
       this.#host.answered(this);

@@ -19,7 +19,7 @@ const SIZES_MS = 10_000;
 
 /** What a node has done since it started, in counts that only grow, and what it holds. */
 export interface NodeActivity {
-  /** Responses to reads and writes of clients, by the time from arrival to response. */
+  /** Served reads and writes of clients, by the time from arrival to response. */
   readonly reads: OperationLatencies;
   readonly writes: OperationLatencies;
   /** Operations that were refused, by the code of the response. Clients repeat some of them elsewhere. */
@@ -49,7 +49,7 @@ interface OperationLatencies {
 
 interface RangeActivity {
   readonly id: RangeId;
-  /** Operations of clients that began at this node. */
+  /** Operations of clients that this node has served. */
   readonly reads: number;
   readonly writes: number;
   /** Estimate of what the range takes on this node, old versions and indexes included. */

@@ -2,7 +2,7 @@ import { Latencies } from '@holdfast/io';
 import type { ErrorCode } from '@holdfast/wire';
 import type { DataCall } from '../../base/peers/data-call.ts';
 
-/** The operations that a node has responded to, refusals included. */
+/** The operations that a node has served, and apart from them those that it has refused. */
 export class ServedOperations {
   /** From the arrival of an operation to its response. */
   readonly reads = new Latencies();

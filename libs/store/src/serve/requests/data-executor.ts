@@ -323,6 +323,10 @@ export class DataExecutor implements CallHost, Service {
     this.#context.observer.answered?.(call);
   }
 
+  executed(reader: DataRequestReader, op: number): void {
+    this.#ranges.get(reader.rangeId(op))?.load.count(reader, op);
+  }
+
   refused(code: ErrorCode): void {
     this.served.refuse(code);
   }

@@ -109,8 +109,7 @@ export async function startAdmin(
     ownMetrics: [auditor, jobMetrics, ...cluster.metrics, https],
     clock,
     queues: new QueueMonitor(client, () => clock.monotonicMs()),
-    // The heatmap must also load during an outage.
-    listKeyspaces: () => client.keyspaceAdmin.listAll({ deadlineMs: 1000 }),
+    listKeyspaces: () => client.keyspaceAdmin.listLastKnown({ deadlineMs: 2000 }),
     backups: new BackupMonitor({
       ledger,
       backups: settings.backupTo === undefined ? undefined : backups,

@@ -298,6 +298,7 @@ describe('every route', () => {
       'GET assets/:name',
       'GET v1/nodes',
       'GET v1/dashboard/caller',
+      'GET v1/dashboard/keyspaces',
       'GET v1/dashboard/stream',
       'GET auth/methods',
       'GET auth/authorization-request',

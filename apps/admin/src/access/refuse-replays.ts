@@ -32,9 +32,10 @@ export function refuseReplays(fastify: FastifyInstance, records: Pick<SystemReco
     } catch (cause) {
       // Without a record, this can be the first request or its copy.
       const isReplay = hasCode(cause, 'HF_PRECONDITION_FAILED');
+      const reason = cause instanceof HoldfastError ? ` (${cause.detail ?? cause.code})` : '';
       const detail = isReplay
         ? 'the response was lost, and the browser or a proxy has sent the request again'
-        : 'the cluster cannot confirm that this request is new';
+        : `the cluster cannot confirm that this request is new${reason}`;
       throw new HoldfastError(isReplay ? 'HF_CONNECTION_LOST' : 'HF_UNAVAILABLE', {
         detail,
         outcome: 'unknown',

@@ -1,4 +1,6 @@
 import { type Caller, CurrentCaller, RequireCluster, RequireToken } from '@holdfast/access';
+import { type KeyspaceJson, keyspaceJson } from '@holdfast/client';
+import { HoldfastError, isInternalKeyspace } from '@holdfast/wire';
 import { Controller, Get, Headers, Inject, Query, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
@@ -11,7 +13,8 @@ import type { CallerRights, GatewaySlowQueries } from './messages.ts';
 import { readSlowQueries } from './slow-queries.ts';
 
 const DAY_MS = 86_400_000;
-const ROWS_MAX = 72;
+/** Each row has a label, which needs a line of text. */
+const ROWS_MAX = 48;
 const COLUMNS_MAX = 180;
 
 /** The last `last` milliseconds, or the time between `from` and `to`, in milliseconds since 1970. */
@@ -44,6 +47,15 @@ export class ConsoleController {
     };
   }
 
+  /** As `GET /v1/keyspaces` of a gateway, but it needs no majority. */
+  @Get('keyspaces')
+  @RequireToken()
+  async keyspaces(@CurrentCaller() caller: Caller): Promise<readonly KeyspaceJson[]> {
+    const all = await this.webConsole.options.listKeyspaces?.();
+    if (all === undefined) throw new HoldfastError('HF_UNAVAILABLE');
+    return all.filter((info) => !isInternalKeyspace(info.name) && caller.maySee(info)).map(keyspaceJson);
+  }
+
   @Get('slow-queries')
   @RequireCluster('admin')
   slowQueries(@Headers('authorization') authorization?: string): Promise<readonly GatewaySlowQueries[]> {
@@ -57,8 +69,8 @@ export class ConsoleController {
     @CurrentCaller() caller: Caller,
     @Res() reply: FastifyReply,
   ): void {
-    // The heatmap needs them for its names, and they cannot be read once an outage has begun.
-    void this.webConsole.readInternalKeyspaces();
+    // The id that a keyspace has between two rollbacks cannot be read later.
+    void this.webConsole.readNames();
     this.webConsole.streams.open(() => reply.hijack().raw, window, caller);
   }
 
@@ -69,10 +81,10 @@ export class ConsoleController {
     @Query({ schema: windowSchema }) window: TimeWindow,
     @Query({ schema: kindSchema }) { kind }: z.output<typeof kindSchema>,
   ): Promise<object> {
-    const internal = await this.webConsole.readInternalKeyspaces();
+    const names = await this.webConsole.readNames();
     const nowMs = Date.now();
     const [fromMs, toMs] = 'lastMs' in window ? [nowMs - window.lastMs, nowMs] : [window.fromMs, window.toMs];
-    const options = { kind, fromMs, toMs, rowsMax: ROWS_MAX, columnsMax: COLUMNS_MAX, internal };
+    const options = { kind, fromMs, toMs, rowsMax: ROWS_MAX, columnsMax: COLUMNS_MAX, ...names };
     const heatmap = buildHeatmap(this.webConsole.options.collector.heat.columns, options);
     // Its rows are sampled keys. The response does not wait for the audit log, which needs a majority of the nodes.
     const ids = heatmap.rows.map(({ keyspace }) => keyspace);

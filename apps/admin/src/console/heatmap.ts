@@ -16,6 +16,8 @@ export interface HeatmapOptions {
   readonly columnsMax: number;
   /** By their ids. */
   readonly internal?: ReadonlyMap<number, InternalKeyspace>;
+  /** The current id of each keyspace that a restore has replaced, by its earlier ids. */
+  readonly successors?: ReadonlyMap<number, number>;
 }
 
 /**
@@ -23,9 +25,12 @@ export interface HeatmapOptions {
  * with more operations has its own row, so a hot key is clearly visible.
  */
 export function buildHeatmap(columns: readonly HeatColumn[], options: HeatmapOptions): Heatmap {
-  const { kind, fromMs, toMs, rowsMax, columnsMax, internal } = options;
+  const { kind, fromMs, toMs, rowsMax, columnsMax, internal, successors } = options;
   const merge = ([key, operations]: KeyCount): KeyCount => {
-    const found = internal?.get(parseTreeKey(key).keyspace);
+    const { keyspace } = parseTreeKey(key);
+    const successor = successors?.get(keyspace);
+    if (successor !== undefined) return [withKeyspace(key, successor), operations];
+    const found = internal?.get(keyspace);
     return [
       found === undefined
         ? key
@@ -67,6 +72,12 @@ type KeyCount = readonly [key: string, operations: number];
 interface Keys {
   readonly first: string;
   readonly last: string;
+}
+
+function withKeyspace(key: string, keyspace: number): string {
+  const bytes = Buffer.from(key, 'latin1');
+  bytes.writeUInt32BE(keyspace, 1);
+  return bytes.toString('latin1');
 }
 
 /** The first keyspace contains metadata of the cluster. */

@@ -2,14 +2,15 @@ import type { KeyspaceInfo } from '@holdfast/client';
 import type { Collector } from './collector.ts';
 import { ConsoleStreams } from './console-stream.ts';
 import type { GatewayConnections } from './gateway-connections.ts';
-import { findInternal, type InternalKeyspace } from './internal-keys.ts';
+import type { HeatmapOptions } from './heatmap.ts';
+import { findInternal } from './internal-keys.ts';
 import type { QueueMonitor } from './queue-monitor.ts';
 
 export interface ConsoleOptions {
   readonly collector: Collector;
   /** Absent without a connection to the nodes. */
   readonly queues?: QueueMonitor;
-  /** All keyspaces, also the internal ones. Absent without a connection to the nodes. */
+  /** All keyspaces, also the internal ones, and also without a majority. Absent without a connection to the nodes. */
   readonly listKeyspaces?: () => Promise<readonly KeyspaceInfo[]>;
   /** Addresses of gateways, for the data browser. */
   readonly gateways: readonly string[];
@@ -23,16 +24,25 @@ export class WebConsole {
   readonly options: ConsoleOptions;
   readonly streams: ConsoleStreams;
   #keyspaces: readonly KeyspaceInfo[] = [];
+  /** The first id of each keyspace that a restore has made. A keyspace itself knows only its first id and its current one. */
+  readonly #origins = new Map<number, number>();
 
   constructor(options: ConsoleOptions) {
     this.options = options;
     this.streams = new ConsoleStreams(options.collector);
   }
 
-  /** Without a majority of the nodes, they are the last known ones. */
-  async readInternalKeyspaces(): Promise<ReadonlyMap<number, InternalKeyspace>> {
+  /** What the heatmap needs to name its rows. If no node responds, it is the last known state. */
+  async readNames(): Promise<Pick<HeatmapOptions, 'internal' | 'successors'>> {
     this.#keyspaces = (await this.options.listKeyspaces?.().catch(() => undefined)) ?? this.#keyspaces;
-    return findInternal(this.#keyspaces);
+    const current = new Map<number, number>();
+    for (const { id, origin, state, staging } of this.#keyspaces) {
+      if (origin === undefined || state !== 'active' || staging !== undefined) continue;
+      this.#origins.set(origin, origin).set(id, origin);
+      current.set(origin, id);
+    }
+    const successors = new Map(Array.from(this.#origins, ([id, origin]) => [id, current.get(origin) ?? id]));
+    return { internal: findInternal(this.#keyspaces), successors };
   }
 
   start(): void {

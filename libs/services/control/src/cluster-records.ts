@@ -72,11 +72,15 @@ export class ClusterRecords<R> {
   }
 
   /** The records of an interval, in its order. */
-  async list(interval: RowInterval, options: CallOptions): Promise<readonly StoredRecord<R>[]> {
+  async list(
+    interval: RowInterval,
+    options: CallOptions,
+    level: Pick<Operation, 'consistency'> = {},
+  ): Promise<readonly StoredRecord<R>[]> {
     const found: StoredRecord<R>[] = [];
     await readInterval(
       interval,
-      (page) => this.#execute(page, options),
+      (page) => this.#execute({ ...page, ...level }, options),
       ({ value, revision }) => {
         const record = this.#decode(value);
         if (record !== undefined) found.push({ record, revision });

@@ -32,6 +32,7 @@ import { compareAndSet, CONFLICT } from '@holdfast/transactions';
 import type { RequestedStep, Transport, CallOptions } from '@holdfast/transport';
 import {
   afterChange,
+  Consistency,
   DELETE_RANGE_KEYS_MAX,
   HoldfastError,
   isInternalKeyspace,
@@ -377,6 +378,12 @@ export class KeyspaceAdmin implements DirectKeyspaces {
   /** As {@link list}, with the internal keyspaces. */
   async listAll(options: CallOptions = {}): Promise<readonly KeyspaceInfo[]> {
     return (await this.#records.list(KEYSPACE_RECORDS, options)).map(toKeyspaceInfo);
+  }
+
+  /** As {@link listAll}, from any replica. It needs no majority, and can lack the latest changes. */
+  async listLastKnown(options: CallOptions = {}): Promise<readonly KeyspaceInfo[]> {
+    const level = { consistency: Consistency.eventual };
+    return (await this.#records.list(KEYSPACE_RECORDS, options, level)).map(toKeyspaceInfo);
   }
 
   async deleted(options: CallOptions = {}): Promise<readonly KeyspaceInfo[]> {

@@ -457,6 +457,9 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     const first = await takeSecret();
     await tab.press('Edit the webhook of orders/paid');
     await tab.dialog.getByLabel('Paused').check();
+    // The request replaces all settings, so it must include this change of another writer.
+    const theirs = { url: 'https://hooks.invalid/', timeout_ms: 30_000, concurrency: 9 };
+    await api('PUT', 'keyspaces/default/webhooks/orders/paid', theirs);
     await tab.press('Save', tab.dialog);
     await tab.row('hooks.invalid', 'paused').waitFor();
     await tab.press('Rotate the secret of orders/paid');
@@ -465,6 +468,7 @@ describe('the console, in a browser', skipIf(CHROMIUM === undefined, 'needs Chro
     expect(await tab.page.content()).not.toContain('whsec_');
     expect(await api('GET', 'keyspaces/default/webhooks/orders/paid')).toMatchObject({
       timeout_ms: 30_000,
+      concurrency: 9,
       paused: true,
     });
     await tab.expectAccessible();

@@ -317,6 +317,135 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await eventually(() => api('GET', path)).toMatchObject({ schema: { required: ['mine'] } });
     });
 
+    it('shows both values of a setting that two have changed, also after a poll, and keeps the other settings', async () => {
+      const name = `${keyspace}-settings`;
+      await api('POST', 'keyspaces', { name });
+      await tab.open(`?view=keyspaces&keyspace=${name}`);
+      await tab.press('Edit settings');
+      await tab.fill({ 'Default TTL': '2d' });
+      await api('PATCH', `keyspaces/${name}`, { default_ttl_ms: 3_600_000, key_bytes_max: 99 });
+      await tab.page.locator('main dd').getByText('1h').waitFor();
+      await tab.press('Save');
+      await expectInView(conflict());
+      expect(await conflict().locator('dt, dd').allTextContents()).toEqual([
+        'Stored Default TTL',
+        '1h',
+        'Your Default TTL',
+        '2d',
+      ]);
+      await tab.expectAccessible();
+      await tab.press('Replace it with mine');
+      await eventually(() => api('GET', `keyspaces/${name}?settings`)).toMatchObject({
+        default_ttl_ms: 172_800_000,
+        key_bytes_max: 99,
+      });
+    });
+
+    it('does not replace a feed or a schedule by creating one of the same name', async () => {
+      const name = `${keyspace}-taken`;
+      await api('POST', 'keyspaces', { name });
+      await api('PUT', `keyspaces/${name}/feeds/taken`, { queue: 'q', max_backlog: 777 });
+      await tab.open(`?view=feeds&keyspace=${name}`);
+      await tab.press('Create feed');
+      await tab.fill({ Name: 'taken', Queue: 'q' });
+      await tab.press('Create', tab.dialog);
+      await conflict().getByText('777').waitFor();
+      await tab.press('Keep the stored value');
+      await tab.dialog.waitFor({ state: 'detached' });
+      expect(await api('GET', `keyspaces/${name}/feeds/taken`)).toMatchObject({ max_backlog: 777 });
+
+      await tab.navigate('Backups');
+      await tab.press('Create schedule');
+      await tab.fill({ Name: name });
+      await cluster.call(cluster.adminUrl, 'PUT', `/v1/schedules/${name}`, {
+        kind: 'backup',
+        cron: '0 0 29 2 *',
+      });
+      await tab.press('Create', tab.dialog);
+      await conflict().getByText('0 0 29 2 *').waitFor();
+      await tab.press('Replace it with mine');
+      await tab.row(name, '0 2 * * *').waitFor();
+      await tab.press(`Delete ${name}`);
+      await tab.confirm(`Delete the schedule ${name}?`, 'Delete schedule');
+      await tab.row(name).waitFor({ state: 'detached' });
+    });
+
+    it('says which format a field needs', async () => {
+      const name = `${keyspace}-overlap`;
+      await api('POST', 'api-keys', { name, tenant: 'shop', grants: [] });
+      await tab.navigate('API keys');
+      await tab.press(`Rotate ${name}`);
+      const refusal = () => field('Overlap').evaluate((input) => input.validationMessage);
+      await tab.fill({ Overlap: '0' });
+      expect(await refusal()).toContain('such as 0s');
+      await tab.fill({ Overlap: '0s' });
+      expect(await refusal()).toBe('');
+    });
+
+    it('promises nothing about a file that it cannot read yet, and names the key that an import would replace', async () => {
+      await put('imported', { name: 'other' });
+      await tab.open(`?view=data&keyspace=${keyspace}`);
+      const [chooser] = await Promise.all([tab.page.waitForEvent('filechooser'), tab.press('Import …')]);
+      const buffer = Buffer.from('id,name\nimported,Müller\n', 'latin1');
+      await chooser.setFiles({ name: 'a.csv', mimeType: 'text/csv', buffer });
+      await tab.dialog.getByRole('alert').waitFor();
+      expect(await tab.dialog.innerText()).not.toContain('Each record');
+      await tab.dialog.getByRole('combobox', { name: 'Encoding' }).selectOption('windows-1252');
+      await tab.seen('is refused if its key has another value');
+      await tab.press('Import', tab.dialog);
+      await tab.row('The key "imported" has another value', 'Replace rows that exist').waitFor();
+    });
+
+    if (keyspace === 'laptop') {
+      it('saves with more open tabs than the browser has connections', async () => {
+        await put('tabs', { a: 1 });
+        await using context = await browser.newContext();
+        for (let i = 0; i < 8; i++) {
+          const page = await context.newPage();
+          await page.goto(
+            `${cluster.adminUrl}/?view=data&keyspace=${keyspace}&key=tabs#key=${cluster.rootKey}`,
+          );
+          await page.getByRole('button', { name: 'Edit', exact: true }).waitFor();
+        }
+        const [first] = context.pages();
+        await first.getByRole('button', { name: 'Edit', exact: true }).click();
+        await first.getByLabel('a', { exact: true }).fill('2');
+        await first.getByRole('button', { name: 'Save', exact: true }).click();
+        await stored('tabs').toEqual({ a: 2 });
+        expect(await first.locator('.connection').textContent()).toBe('Live');
+      });
+
+      it('ends a save that gets no response', async () => {
+        await tab.page.clock.install();
+        await edit('unanswered', { a: 1 });
+        await field('a').fill('2');
+        await tab.page.route('**/keys/*', () => undefined);
+        await Promise.all([tab.page.waitForRequest((one) => one.method() === 'PUT'), tab.press('Save')]);
+        await tab.page.clock.fastForward(70_000);
+        await expectInView(alert('may have been applied'));
+      });
+
+      it('names the schema before a rollback, and afterwards its changes and the earlier keys in the heatmap', async () => {
+        const name = 'reverted';
+        await api('POST', 'keyspaces', { name });
+        await runJob('backup');
+        await tab.open('?view=heatmap&kind=writes&last=5m');
+        const label = tab.page.locator('.heat-names').getByText(`${name}/hot`);
+        await api('PUT', `keyspaces/${name}/keys/hot`, {});
+        await label.waitFor();
+        await tab.navigate('Backups');
+        await tab.page.getByRole('button', { name: 'Restore …' }).first().click();
+        await tab.dialog.getByLabel('Roll the keyspace back').check();
+        await tab.fill({ 'Keyspace in the backup': name });
+        await tab.press('Restore', tab.dialog);
+        await tab.seen('its settings, its schema and its indexes');
+        await tab.confirm(`Roll back ${name}?`, 'Roll back', name);
+        await tab.row(name, '0 added, 0 replaced, 1 removed').waitFor();
+        await tab.open('?view=heatmap&kind=writes&last=5m');
+        await label.waitFor();
+      });
+    }
+
     it('returns to the page of a table after a reload, and to the first one for another prefix', async () => {
       await using db = await connect(cluster.gatewayUrl, { token: cluster.rootKey });
       await db.keyspace(keyspace).setMany(Array.from({ length: 201 }, (_, i) => [`paged/${i}`, {}]));
@@ -574,6 +703,7 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await dryRun
         .getByText('Nothing was changed. A restore would add 0 rows, replace 0 and remove 1.')
         .waitFor();
+      await dryRun.getByText('The feed "search" would fail.').waitFor();
       expect(await dryRun.getByRole('link').count()).toBe(0);
       await runJob('restore', { keyspace: name, rollback: true });
       const attention = tab
@@ -799,5 +929,59 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
         }
         await tab.row('measured').waitFor();
       });
+
+    if (keyspace === 'phone')
+      it(
+        'without a majority, shows leaderless rows, counts no refusals as traffic, and says what is missing',
+        async () => {
+          const row = 'keyspaces/outage/keys/k';
+          await api('POST', 'keyspaces', { name: 'outage', replication: { mode: 'leaderless' } });
+          await api('PUT', row, { a: 1 });
+          await api('POST', `keyspaces/${keyspace}/queues/before:enqueue`, { messages: [{ body: 1 }] });
+          await tab.open('?view=heatmap&kind=writes&last=5m');
+          const queue = tab.page.locator('.heat-names').getByText(`${keyspace}: queue`).first();
+          await queue.waitFor();
+          const grants = [{ role: 'read', keyspace: 'outage' }];
+          const { key } = await api<{ key: string }>('POST', 'api-keys', { tenant: 'shop', grants });
+          const headers = { authorization: `Bearer ${key}` };
+          await eventually(async () =>
+            (await fetch(`${cluster.adminUrl}/v1/dashboard/keyspaces`, { headers })).json(),
+          ).toMatchObject([{ name: 'outage' }]);
+          const killed = cluster.nodes.slice(1);
+          for (const node of killed) await cluster.end(node, 'SIGKILL');
+          try {
+            await tab.open('?view=data&keyspace=outage&key=k');
+            await tab.press('Edit');
+            await field('a').fill('2');
+            await tab.overwrite();
+            // The admin app needs the majority to tell a request from its copy.
+            await expectInView(alert('No majority of the nodes is available'));
+            expect(await api('GET', row)).toEqual({ a: 1 });
+            agrees = true;
+
+            await tab.open('?view=backups');
+            await alert('No majority of the nodes is available').first().waitFor();
+            expect(await tab.page.getByText('Deadline had passed').count()).toBe(0);
+
+            await tab.open('?view=heatmap&kind=writes&last=5m');
+            await queue.waitFor();
+
+            await tab.navigate('Overview');
+            const writes = tab.page.locator('.figures > div').filter({ hasText: 'Writes/s' }).locator('dd');
+            await writes.getByText(/^0$/).waitFor();
+            const nodeUrl = `http://${cluster.metricsTargets.node[0]}`;
+            const readServed = async () => {
+              const { writes: all, ranges } = await (await fetch(`${nodeUrl}/activity`)).json();
+              return [all.buckets, ranges.map((range) => range.writes)];
+            };
+            const before = await readServed();
+            await expect(put('refused', {})).rejects.toThrow('leader');
+            expect(await readServed()).toEqual(before);
+          } finally {
+            await cluster.restart(...killed);
+          }
+        },
+        4 * WAIT_MS_MAX,
+      );
   });
 });

@@ -267,8 +267,9 @@ describe('the table of the console, in a browser', skipIf(CHROMIUM === undefined
     await api('POST', 'keyspaces', '{"name":"carts","replication":{"mode":"leaderless","write":3}}');
     await tab.open('?view=data&keyspace=carts');
     await pick('carts.json.gz', gzipSync(`[{"id":"a","n":${LARGE}},{"id":"b"}]`));
-    await tab.press('Import', tab.dialog);
-    await tab.seen('Nothing was written: a leaderless keyspace cannot tell which rows exist.');
+    await tab.seen('a leaderless keyspace cannot tell which rows exist. To import, choose');
+    await tab.dialog.getByLabel('First keys').getByText('a', { exact: true }).waitFor();
+    expect(await tab.dialog.getByRole('button', { name: 'Import' }).isDisabled()).toBe(true);
     await tab.dialog.getByLabel('Replace rows that exist').click();
     await tab.press('Import', tab.dialog);
     await tab.seen('Done: 2 rows written, 0 refused.');

@@ -8,7 +8,7 @@ import { signIn } from '../api/session.ts';
 import { activeKeyspaces } from '../keyspaces/keyspaces.ts';
 import { ActionButton } from '../parts/action-button.tsx';
 import { Field, FormButton, Repeated, Select } from '../parts/form.tsx';
-import { DURATION_PATTERN, type FormValues } from '../parts/form-values.ts';
+import { DURATION, type FormValues } from '../parts/form-values.ts';
 import { ago, dateTime } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
 import { Link, Loaded, Page, Panel } from '../parts/page.tsx';
@@ -162,7 +162,7 @@ function KeyActions(key: ApiKey) {
               name="overlap"
               required
               initial="1d"
-              pattern={DURATION_PATTERN}
+              format={DURATION}
               hint="The old secret stays valid for so long. The key keeps its id, its jobs and its schedules."
             />
           )}

@@ -2,11 +2,17 @@ import type { Problem as ProblemShape, QueryResult } from '@holdfast/transport/h
 import { toBase64url } from '../data/key-name.ts';
 import { isRefused, isWellFormed, key } from './session.ts';
 
+/** Longer than the admin app waits for a gateway, in milliseconds. */
+const DEADLINE_MS = 70_000;
+const NO_MAJORITY = 'No majority of the nodes is available. Start the nodes that are down, and try again';
+
 /** Where and why a document violates the schema of its keyspace. */
 export interface Violation {
   /** A JSON pointer; empty for the document as a whole. */
   readonly pointer: string;
   readonly message: string;
+  /** The keyword of the schema, or `key` for the key attributes of a table of DynamoDB. */
+  readonly rule?: string;
 }
 
 /** The used members of a problem document. */
@@ -45,6 +51,11 @@ function describeProblem({ title, detail, code, conflict }: Problem): string {
     const row = conflict.key === undefined ? 'Another row' : `The row ${conflict.key}`;
     return `${row} already has this value, which the unique index ${conflict.index} allows only once.`;
   }
+  // A client repeats such a request until its deadline, and then has the reason only in the detail.
+  if (
+    /HF_NO_QUORUM|HF_NOT_LEADER|no leader of the range was found|before: No quorum/.test(detail ?? code ?? '')
+  )
+    return NO_MAJORITY;
   if (code === 'HF_UNAUTHENTICATED' && detail === undefined) return 'Your sign-in had ended. Try again.';
   if (code === 'HF_FORBIDDEN' && detail === undefined)
     return 'Your grants do not allow this. Ask an administrator for a role that covers it.';
@@ -74,6 +85,8 @@ interface RequestOptions {
   readonly signal?: AbortSignal;
   /** It changes nothing, although its method is not `GET`. */
   readonly isRead?: boolean;
+  /** The body has no deadline, so the caller must abort it after a silence. */
+  readonly isStream?: boolean;
 }
 
 /** 128 random bits as base64url. */
@@ -82,7 +95,10 @@ export function randomId(): string {
 }
 
 /** Sends a request with the API key of this tab. @param path relative to the page @throws RequestError */
-export async function request(path: string, { isRead, ...options }: RequestOptions = {}): Promise<Response> {
+export async function request(
+  path: string,
+  { isRead, isStream, ...options }: RequestOptions = {},
+): Promise<Response> {
   // Browsers repeat a request whose connection closes, and the admin app refuses a nonce that it has seen.
   const nonce =
     isRead === true || (options.method ?? 'GET') === 'GET' ? undefined : { 'x-console-nonce': randomId() };
@@ -90,9 +106,15 @@ export async function request(path: string, { isRead, ...options }: RequestOptio
   // With such a header, `fetch` would fail as if the network were down. The server refuses the missing key instead.
   const authorization =
     sentKey === '' || !isWellFormed(sentKey) ? undefined : { authorization: `Bearer ${sentKey}` };
+  const deadline = isStream === true ? undefined : AbortSignal.timeout(DEADLINE_MS);
+  const signal = AbortSignal.any([options.signal, deadline].filter((one) => one !== undefined));
   let response: Response;
   try {
-    response = await fetch(path, { ...options, headers: { ...options.headers, ...authorization, ...nonce } });
+    response = await fetch(path, {
+      ...options,
+      signal,
+      headers: { ...options.headers, ...authorization, ...nonce },
+    });
   } catch (error) {
     if (error instanceof DOMException && error.name === 'AbortError') throw error;
     throw new RequestError(0, { title: 'The admin app does not respond' });

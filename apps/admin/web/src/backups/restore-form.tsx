@@ -121,7 +121,7 @@ function toQuestion(backup: Backup, values: FormValues): Omit<Question, 'lines'>
   const time = dateTime(values.time('at') ?? backup.created_at);
   const effects =
     prefix === undefined
-      ? 'All rows of the keyspace get new revisions, its watches end, and writes can be rejected during the switch.'
+      ? 'All rows of the keyspace get new revisions, its watches end, its feeds can fail, and writes can be rejected during the switch.'
       : 'The rows change in place, and other keys are not affected.';
   switch (readMode(values)) {
     case 'copy': {
@@ -143,7 +143,7 @@ function toQuestion(backup: Backup, values: FormValues): Omit<Question, 'lines'>
     case 'rollback':
       return {
         title: `Roll back ${keyspace}?`,
-        text: `This returns ${rows}${prefix === undefined ? ', its settings and its indexes' : ''} to the state of ${time}. Later changes are lost, and rows that were added later are deleted. ${effects}`,
+        text: `This returns ${rows}${prefix === undefined ? ', its settings, its schema and its indexes' : ''} to the state of ${time}. Later changes are lost, and rows that were added later are deleted. ${effects}`,
         action: 'Roll back',
         typed: keyspace,
       };

@@ -20,6 +20,7 @@ export function ScheduleForm() {
       button="Create schedule"
       title="Create a schedule"
       submit="Create"
+      stored={{ read: readDefinition }}
       toAction={(values) => ({
         method: 'PUT',
         path: `v1/schedules/${encodeURIComponent(values.text('name') ?? 'NAME')}`,
@@ -43,7 +44,10 @@ export function ScheduleForm() {
               label="Name"
               name="name"
               required
-              pattern="[a-z0-9][a-z0-9\-]{0,63}"
+              format={{
+                pattern: String.raw`[a-z0-9][a-z0-9\-]{0,63}`,
+                advice: 'Use up to 64 lowercase letters, digits and hyphens, and no hyphen first.',
+              }}
               placeholder="nightly"
               hint="Lowercase letters, digits and hyphens."
             />
@@ -97,24 +101,23 @@ function toRetention(values: FormValues): Readonly<Record<string, number>> | und
   return rules.length === 0 ? undefined : Object.fromEntries(rules);
 }
 
-async function toQuestion(values: FormValues): Promise<Omit<Question, 'lines'> | undefined> {
-  // The list on the page can be some seconds old.
-  const existing = await readJson<{ readonly schedules: readonly Schedule[] }>('v1/schedules').then(
-    ({ schedules }) => schedules,
-    () => undefined,
-  );
-  const name = values.text('name');
-  const replaced = existing?.find((one) => one.name === name);
+/** Of the schedule with the name in the form, without its times, which change by themselves. */
+async function readDefinition(values: FormValues): Promise<object | undefined> {
+  const { schedules } = await readJson<{ readonly schedules: readonly Schedule[] }>('v1/schedules');
+  const found = schedules.find(({ name }) => name === values.text('name'));
+  if (found === undefined) return undefined;
+  const { kind, parameters, cron, every_seconds, time_zone, owner } = found;
+  return { kind, parameters, cron, every_seconds, time_zone, owner_key: owner?.id };
+}
+
+function toQuestion(values: FormValues): Omit<Question, 'lines'> | undefined {
   const rules = Object.entries(toRetention(values) ?? {}).map(([rule, kept]) =>
     rule === 'last' ? `the latest ${kept}` : `${kept} ${rule}`,
   );
-  const effects = [
-    existing === undefined && 'This replaces a schedule with the same name, if there is one.',
-    replaced !== undefined &&
-      `This replaces the existing schedule ${name}, which starts ${replaced.kind} jobs.`,
-    rules.length > 0 &&
-      `Each run keeps ${rules.join(', ')} and deletes all other backups of this cluster, including those made by hand or by other schedules.`,
-  ].filter((effect) => effect !== false);
-  if (effects.length === 0) return undefined;
-  return { title: `Save the schedule ${name}?`, text: effects.join(' '), action: 'Save schedule' };
+  if (rules.length === 0) return undefined;
+  return {
+    title: `Save the schedule ${values.text('name')}?`,
+    text: `Each run keeps ${rules.join(', ')} and deletes all other backups of this cluster, including those made by hand or by other schedules.`,
+    action: 'Save schedule',
+  };
 }

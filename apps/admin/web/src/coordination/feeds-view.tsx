@@ -1,4 +1,5 @@
 import type { FeedInfo } from '@holdfast/client';
+import type { PutFeedResult as FeedJson } from '@holdfast/transport/http-api';
 import type { Listed } from '../../../src/console/messages.ts';
 import { OwnerField } from '../access/owner-field.tsx';
 import { keyspacePath } from '../api/action.ts';
@@ -8,6 +9,7 @@ import { Choice, Field, FormButton } from '../parts/form.tsx';
 import { count, duration } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
 import { Link, Page } from '../parts/page.tsx';
+import { readStored } from '../parts/stored-fields.ts';
 import type { Column } from '../parts/table.tsx';
 import { InKeyspace, NamedList } from './named-list.tsx';
 
@@ -107,6 +109,11 @@ function RestartFeed({ keyspace, name, state, owner }: Feed) {
       label={`Restart ${name}`}
       title={`Restart the feed ${name}`}
       submit="Restart feed"
+      stored={{
+        before: { owner: owner?.id ?? '' },
+        read: () =>
+          readStored(feedPath(keyspace, name), (feed: FeedJson) => ({ owner: feed.owner?.id ?? '' })),
+      }}
       toAction={(values) => ({
         method: 'POST',
         path: `${feedPath(keyspace, name)}:restart`,
@@ -144,6 +151,14 @@ function DeleteFeed({ keyspace, name, queue }: Feed) {
   );
 }
 
+/** Without the state, which changes by itself. */
+function toDefinition(feed: FeedJson): object {
+  const { queue, prefix, where, include_existing, omit_unchanged, max_backlog, max_lag_ms } = feed;
+  const { max_attempts, backoff_ms, owner } = feed;
+  const limits = { max_backlog, max_lag_ms, max_attempts, backoff_ms };
+  return { queue, prefix, where, include_existing, omit_unchanged, ...limits, owner_key: owner?.id };
+}
+
 function CreateFeed({ keyspace }: { readonly keyspace: string }) {
   return (
     <FormButton
@@ -151,6 +166,7 @@ function CreateFeed({ keyspace }: { readonly keyspace: string }) {
       class="primary"
       title={`Create a feed of ${keyspace}`}
       submit="Create"
+      stored={{ read: (values) => readStored(feedPath(keyspace, values.text('name') ?? ''), toDefinition) }}
       toAction={(values) => ({
         method: 'PUT',
         path: feedPath(keyspace, values.text('name') ?? 'NAME'),

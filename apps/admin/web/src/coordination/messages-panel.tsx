@@ -11,7 +11,7 @@ import { indentedJson } from '../data/value-forms.ts';
 import { CodeEditor } from '../editor/code-editor.tsx';
 import { ActionButton } from '../parts/action-button.tsx';
 import { filter, toQuery } from '../parts/filters.tsx';
-import { DURATION_PATTERN } from '../parts/form-values.ts';
+import { DURATION } from '../parts/form-values.ts';
 import { Field, FormButton } from '../parts/form.tsx';
 import { dateTime, NOTHING, quantity } from '../parts/format.ts';
 import { splitElements, splitMembers } from '../parts/json-text.ts';
@@ -280,7 +280,7 @@ function WaitingActions({ id, onDone, ...props }: MessageProps) {
             label="Due in"
             name="delay"
             required
-            pattern={DURATION_PATTERN}
+            format={DURATION}
             hint="Counted from now: 0s, 15m, 12h or 30d."
           />
         )}

@@ -4,10 +4,11 @@ import { OwnerField } from '../access/owner-field.tsx';
 import { type Action, keyspacePath } from '../api/action.ts';
 import { useResource } from '../api/resource.ts';
 import { ActionButton } from '../parts/action-button.tsx';
-import { DURATION_PATTERN, formatDuration, type FormValues } from '../parts/form-values.ts';
+import { DURATION, type Fields, formatDuration, type FormValues } from '../parts/form-values.ts';
 import { Choice, Field, FormButton, Select } from '../parts/form.tsx';
 import { dateTime, NOTHING } from '../parts/format.ts';
 import { Loaded, Panel } from '../parts/page.tsx';
+import { readStored } from '../parts/stored-fields.ts';
 import { Table } from '../parts/table.tsx';
 
 const FORMATS = { plain: 'Plain JSON', cloudevents: 'CloudEvents' } as const;
@@ -30,6 +31,17 @@ function toAction(keyspace: string, queue: string, values: FormValues): Action {
     owner_key: values.text('owner'),
   };
   return { method: 'PUT', path: webhookPath(keyspace, queue), body };
+}
+
+function toFields({ url, format, timeout_ms: timeoutMs, concurrency, paused, owner }: Webhook): Fields {
+  return {
+    url,
+    format,
+    timeout: formatDuration(timeoutMs),
+    concurrency: String(concurrency),
+    paused: paused ? 'on' : '',
+    owner: owner?.id ?? '',
+  };
 }
 
 function showNewSecret(result: unknown): void {
@@ -55,11 +67,7 @@ export function WebhooksPanel({ keyspace }: { readonly keyspace: string }) {
       title="Push a queue to a URL"
       submit="Add"
       toAction={(values) => toAction(keyspace, values.text('queue') ?? '', values)}
-      toQuestion={(values) =>
-        page.data?.webhooks.some(({ queue }) => queue === values.text('queue')) === true
-          ? { title: 'Replace the webhook?', text: 'This queue already has a webhook.', action: 'Replace' }
-          : undefined
-      }
+      stored={{ read: (values) => readStored(webhookPath(keyspace, values.text('queue') ?? ''), toFields) }}
       onDone={showNewSecret}
     >
       {() => (
@@ -102,14 +110,7 @@ export function WebhooksPanel({ keyspace }: { readonly keyspace: string }) {
   );
 }
 
-function SettingsFields({
-  url,
-  format,
-  timeout_ms: timeoutMs,
-  concurrency,
-  paused,
-  owner,
-}: Partial<Webhook>) {
+function SettingsFields({ url, format, timeout, concurrency, paused, owner }: Partial<Fields>) {
   return (
     <>
       <Field
@@ -121,24 +122,18 @@ function SettingsFields({
       />
       <div class="row">
         <Select label="Format" name="format" options={FORMATS} initial={format} />
-        <Field
-          label="Time limit"
-          name="timeout"
-          pattern={DURATION_PATTERN}
-          placeholder="15s"
-          initial={timeoutMs === undefined ? undefined : formatDuration(timeoutMs)}
-        />
+        <Field label="Time limit" name="timeout" format={DURATION} placeholder="15s" initial={timeout} />
         <Field
           label="Concurrency"
           name="concurrency"
           type="number"
           min={1}
           placeholder="4"
-          initial={concurrency?.toString()}
+          initial={concurrency}
         />
       </div>
-      <OwnerField noun="webhook" keyspace="*" initial={owner?.id} />
-      <Choice label="Paused" name="paused" initial={paused === true} hint="The messages wait in the queue." />
+      <OwnerField noun="webhook" keyspace="*" initial={owner} />
+      <Choice label="Paused" name="paused" initial={paused === 'on'} hint="The messages wait in the queue." />
     </>
   );
 }
@@ -146,6 +141,7 @@ function SettingsFields({
 function WebhookActions(webhook: Webhook) {
   const { keyspace, queue } = webhook;
   const path = webhookPath(keyspace, queue);
+  const before = toFields(webhook);
   return (
     <>
       <FormButton
@@ -153,10 +149,11 @@ function WebhookActions(webhook: Webhook) {
         label={`Edit the webhook of ${queue}`}
         title={`Edit the webhook of ${queue}`}
         submit="Save"
+        stored={{ before, read: () => readStored(path, toFields) }}
         toAction={(values) => toAction(keyspace, queue, values)}
         onDone={showNewSecret}
       >
-        {() => <SettingsFields {...webhook} />}
+        {() => <SettingsFields {...before} />}
       </FormButton>
       <FormButton
         button="Rotate …"
@@ -176,7 +173,7 @@ function WebhookActions(webhook: Webhook) {
             name="overlap"
             required
             initial="1d"
-            pattern={DURATION_PATTERN}
+            format={DURATION}
             hint="For so long, requests are also signed with the old secret. 0s revokes it."
           />
         )}

@@ -133,7 +133,7 @@ export function ValueEditor({ keyspace, fields, name, stored, keyspaceCheck, onE
       const found = isValidJson(text.value)
         ? findItemKey(table.key, text.value)
         : { pointer: '', message: 'it must be JSON' };
-      if (typeof found !== 'string') return refuse(found);
+      if (typeof found !== 'string') return refuse({ ...found, rule: 'key' });
       key.value = found;
     }
     const written = name ?? keyOfText(key.value);

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest';
 import { keyOfRow, keyPath, shownKey } from './key-name.ts';
-import { hexDump, indentedJson, decodeText } from './value-forms.ts';
+import { describeViolation, hexDump, indentedJson, decodeText } from './value-forms.ts';
 
 it('indents JSON without touching what is in it', () => {
   const json = '{"n":12345678901234567890,"s":"a, {b}: \\"","e":[],"o":{},"l":[1,{"x":null}]}';
@@ -36,4 +36,11 @@ it('names keys of any bytes', () => {
     'keyspaces/default/keys/YS8uLi9i?key_encoding=base64url',
   );
   expect(shownKey(keyOfRow({ key_base64url: '_wD-' }))).toBe('(bytes) _wD-');
+});
+
+it('does not blame a schema for a changed key attribute', () => {
+  const message = 'the key of the row must follow from the key attributes of the table';
+  expect(describeViolation({ pointer: '', rule: 'key', message })).toBe(
+    `Not saved: ${message}. To change one of them, insert a new row and delete this one.`,
+  );
 });

@@ -1,4 +1,5 @@
 import { findJsonProblem } from '@holdfast/json';
+import type { Violation } from '../api/request.ts';
 
 /** Maximum number of bytes in the hexadecimal view of a value. */
 export const HEX_BYTES_MAX = 16 * 1024;
@@ -30,14 +31,12 @@ export function isValidJson(text: string): boolean {
   return findJsonProblem(new TextEncoder().encode(text)) === undefined;
 }
 
-export function describeViolation({
-  pointer,
-  message,
-}: {
-  readonly pointer: string;
-  readonly message: string;
-}): string {
-  return `Not saved: ${pointer || 'the document'} violates the schema: ${message}.`;
+export function describeViolation({ pointer, message, rule }: Violation): string {
+  if (rule !== 'key') return `Not saved: ${pointer || 'the document'} violates the schema: ${message}.`;
+  const reason = `Not saved: ${pointer === '' ? '' : `${pointer}: `}${message}.`;
+  return message.includes('must follow from')
+    ? `${reason} To change one of them, insert a new row and delete this one.`
+    : reason;
 }
 
 const TOKEN = /"(?:[^"\\]|\\.)*"|[[\]{},:]|[^\s[\]{},:"]+/g;

@@ -9,12 +9,13 @@ import { findKeyspace, keyspaceName } from '../keyspaces/keyspaces.ts';
 import { heatAtMs } from '../live/live.ts';
 import { count, timeOfDay } from '../parts/format.ts';
 import { Term } from '../parts/term.tsx';
-import { namedRows } from './named-rows.ts';
 import { paintHeat } from './paint-heat.ts';
 import { quietShare } from './quiet-share.ts';
 
 const KINDS = ['reads', 'writes'] as const;
 const BUSIEST = 12;
+/** A row is at least as high as its label, in pixels. */
+const ROW_PX_MIN = 13;
 /** A shorter empty part explains itself. */
 const QUIET_SHARE_MIN = 0.25;
 
@@ -114,14 +115,15 @@ function HeatCanvas({ map }: { readonly map: Heatmap }) {
   return (
     <div class="heat-canvas">
       <div class="heat-names" aria-hidden="true">
-        {namedRows(map).map((row) => (
-          <span key={row} style={{ top: `${((row + 0.5) / map.rows.length) * 100}%` }}>
-            <bdi dir="ltr">{map.rows[row]?.first}</bdi>
+        {map.rows.map((row, i) => (
+          <span key={i} style={{ top: `${((i + 0.5) / map.rows.length) * 100}%` }}>
+            <bdi dir="ltr">{formatName({ ...row, last: row.first })}</bdi>
           </span>
         ))}
       </div>
       <canvas
         ref={canvas}
+        style={{ minHeight: `${map.rows.length * ROW_PX_MIN}px` }}
         role="img"
         aria-label="Operations by key and time; the table beside it has the busiest keys"
         onMouseMove={point}

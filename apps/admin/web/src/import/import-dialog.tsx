@@ -171,6 +171,17 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
   const keepsAll = findValueKind(keyspace) === 'concurrent';
   const overwrite = keepsAll || key.length === 0 || replaces.value || allowsRepeats.value;
 
+  /** A leaderless keyspace has no conditional writes. */
+  const needsConsent = !overwrite && !isStrong(keyspace);
+  const describeEffect = (): string => {
+    if (keepsAll) return 'is added to the values of its key';
+    if (key.length === 0) return 'is added under a new key';
+    if (overwrite) return 'replaces any row that has its key';
+    return needsConsent
+      ? 'would replace any row that has its key, because a leaderless keyspace cannot tell which rows exist. To import, choose “Replace rows that exist”'
+      : 'is refused if its key has another value';
+  };
+
   const start = async (): Promise<void> => {
     const pass = { file, encoding, signal: stop.signal, onProgress };
     const counts = { written: 0, refused: 0 };
@@ -178,10 +189,6 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
     problem.value = '';
     try {
       enter('Checking the keys');
-      if (!overwrite && !isStrong(keyspace))
-        throw new Error(
-          'a leaderless keyspace cannot tell which rows exist. Choose "Replace rows that exist".',
-        );
       if (key.length > 0 && !allowsRepeats.value && !keepsAll) await checkKeys(pass, plan);
       await checkKeyspace((name) => name === keyspace);
     } catch (error) {
@@ -254,13 +261,8 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
   return (
     <Modal title={title} isWide onClose={onClose}>
       <p class="quiet-text">
-        {bytes(file.size)} of {isCsv(file) ? 'CSV' : 'JSON'}. Each record becomes a document, and{' '}
-        {keepsAll
-          ? 'is added to the values of its key'
-          : overwrite
-            ? 'replaces any row that has its key'
-            : 'is refused if its key has another value'}
-        .
+        {bytes(file.size)} of {isCsv(file) ? 'CSV' : 'JSON'}.
+        {contents !== undefined && ` Each record becomes a document, and ${describeEffect()}.`}
       </p>
       {contents === undefined && inspected.problem === undefined && (
         <progress class="loading" value={share.value} aria-label="Reading the file" />
@@ -464,7 +466,7 @@ export function ImportDialog({ keyspace, file, onClose }: ImportDialogProps) {
         <button
           type="button"
           class="primary"
-          disabled={contents === undefined || records.length === 0 || doubts.length > 0}
+          disabled={contents === undefined || records.length === 0 || doubts.length > 0 || needsConsent}
           onClick={() => void start()}
         >
           Import

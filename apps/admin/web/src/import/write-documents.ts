@@ -39,7 +39,7 @@ export async function writeDocuments(
     const failures = await excuseEqualRows(keyspace, batch, await sendBatch({ keyspace, overwrite }, batch));
     onWritten(failures.filter((failure) => failure === undefined).length);
     const unknown = failures.find((failure) => failure !== undefined && mayHaveApplied(failure));
-    if (unknown === undefined) return failures.map(toOutcome);
+    if (unknown === undefined) return failures.map((failure, i) => toOutcome(failure, batch[i].key));
     const lines = batch.map(({ line }) => line);
     throw new Error(
       `${unknown.message}. Further rows of the lines ${Math.min(...lines)} to ${Math.max(...lines)} may have been written`,
@@ -63,10 +63,13 @@ function sizeOf({ bytes, key }: KeyedDocument): number {
   return bytes.length + 6 * key.length;
 }
 
-function toOutcome(failure: RequestError | undefined): WriteOutcome {
+function toOutcome(failure: RequestError | undefined, key: string): WriteOutcome {
   if (failure === undefined) return 'written';
   const { code, message, status, isRetryable } = failure;
-  if (code === EXISTS) return { code, message: 'its key has another value', retryable: false };
+  if (code === EXISTS) {
+    const advice = 'To replace it, import again with “Replace rows that exist”.';
+    return { code, message: `The key ${JSON.stringify(key)} has another value. ${advice}`, retryable: false };
+  }
   const isFatal = isRetryable || status >= 500 || status === 401 || code === 'HF_KEYSPACE_NOT_FOUND';
   return { code, message, retryable: isRetryable, fatal: isFatal ? failure : undefined };
 }

@@ -36,9 +36,13 @@ export function describeRestore({ parameters, result }: Job): string {
 
 /** The result of a completed restore or dry run. */
 export function describeRestored(job: Job): string {
-  const { rows, changes } = job.result ?? {};
-  if (!isDryRun(job)) return `${quantity(Number(rows), 'row')} restored`;
-  if (changes === undefined) return 'Nothing was changed.';
-  const { added, replaced, removed } = changes;
-  return `Nothing was changed. A restore would add ${quantity(added, 'row')}, replace ${replaced.toLocaleString('en')} and remove ${removed.toLocaleString('en')}.`;
+  const { rows, changes, effects = [] } = job.result ?? {};
+  const done = isDryRun(job) ? 'Nothing was changed.' : `${quantity(Number(rows), 'row')} restored`;
+  if (changes === undefined) return done;
+  const [added, replaced, removed] = [changes.added, changes.replaced, changes.removed].map((count) =>
+    count.toLocaleString('en'),
+  );
+  if (!isDryRun(job)) return `${done}: ${added} added, ${replaced} replaced, ${removed} removed`;
+  const counts = `A restore would add ${quantity(changes.added, 'row')}, replace ${replaced} and remove ${removed}.`;
+  return [done, counts, ...effects].join(' ');
 }

@@ -16,6 +16,8 @@ interface JobResult {
   /** This and the following members are those of a restore. */
   readonly backup?: { readonly id?: string };
   readonly changes?: { readonly added: number; readonly replaced: number; readonly removed: number };
+  /** Of a dry run: what would change besides rows, as sentences. */
+  readonly effects?: readonly string[];
   /** What does not work until an operator acts: the first of `attention_count` items. */
   readonly attention?: readonly { readonly problem: string; readonly command: string }[];
   readonly attention_count?: number;

@@ -159,7 +159,7 @@ function IndexFields({ keyspace }: { readonly keyspace: string }) {
         label="Name"
         name="name"
         required
-        pattern="[A-Za-z0-9].*"
+        format={{ pattern: '[A-Za-z0-9].*', advice: 'Begin with a letter or a digit.' }}
         placeholder="by-email"
         hint="The index is built in the background, while reads and writes continue."
       />

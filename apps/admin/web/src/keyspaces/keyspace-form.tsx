@@ -2,7 +2,14 @@ import { keyspacePath } from '../api/action.ts';
 import { mayCluster } from '../api/rights.ts';
 import { show } from '../app/address.ts';
 import { Choice, Field, FormButton, Select } from '../parts/form.tsx';
-import { DURATION_PATTERN, formatDuration, type FormValues } from '../parts/form-values.ts';
+import {
+  DURATION,
+  type Fields,
+  formatDuration,
+  type FormValues,
+  parseDuration,
+} from '../parts/form-values.ts';
+import { readStored } from '../parts/stored-fields.ts';
 import { type Keyspace, keyspaces } from './keyspaces.ts';
 
 const VALUES = {
@@ -33,7 +40,10 @@ export function CreateKeyspace() {
             label="Name"
             name="name"
             required
-            pattern="[A-Za-z0-9][A-Za-z0-9._\-]*"
+            format={{
+              pattern: String.raw`[A-Za-z0-9][A-Za-z0-9._\-]*`,
+              advice: 'Begin with a letter or a digit, and use only these, dots, underscores and hyphens.',
+            }}
             hint={
               keyspaces.value.data?.some(({ name }) => name === values.text('name')) === true
                 ? 'This name is taken. With the same settings, Create only opens that keyspace.'
@@ -82,32 +92,35 @@ function openCreated(created: Keyspace): void {
 }
 
 export function EditKeyspace({ keyspace }: { readonly keyspace: Keyspace }) {
-  const retentionMs = (ms = 0): number => (ms === 0 ? RETENTION_MS_DEFAULT : ms);
+  const path = keyspacePath(keyspace.name);
+  const before = toFields(keyspace);
+  const retentionMs = (fields: Fields): number =>
+    parseDuration(fields['retention_ms']) || RETENTION_MS_DEFAULT;
   /** Only what differs, so that a concurrent change of another setting stays. An empty field is the default, 0. */
-  const toChanges = (values: FormValues): Partial<Settings> =>
+  const toChanges = (values: FormValues, current: Fields): Partial<Settings> =>
     Object.fromEntries(
       Object.entries(toSettings(values))
-        .filter(([name]) => values.all(name).length > 0)
-        .map(([name, value = 0]) => [name, value] as const)
-        .filter(([name, value]) => value !== (keyspace[name as keyof Settings] ?? 0)),
+        .filter(([name]) => values.over(current)[name] !== current[name])
+        .map(([name, value = 0]) => [name, value] as const),
     );
   return (
     <FormButton
       button="Edit settings"
       title={`Settings of ${keyspace.name}`}
       submit="Save"
-      toAction={(values) => ({ method: 'PATCH', path: keyspacePath(keyspace.name), body: toChanges(values) })}
-      toQuestion={(values) => {
-        const { retention_ms: wanted = keyspace.retention_ms } = toChanges(values);
-        if (retentionMs(wanted) >= retentionMs(keyspace.retention_ms)) return undefined;
+      stored={{ before, read: () => readStored(`${path}?settings`, toFields) }}
+      toAction={(values, current = before) => ({ method: 'PATCH', path, body: toChanges(values, current) })}
+      toQuestion={(values, current = before) => {
+        const wantedMs = retentionMs(values.over(current));
+        if (wantedMs >= retentionMs(current)) return undefined;
         return {
           title: 'Shorten the retention?',
-          text: `Old versions in ${keyspace.name} that were replaced more than ${formatDuration(retentionMs(wanted))} ago will be removed, and cannot be read again. Current values stay.`,
+          text: `Old versions in ${keyspace.name} that were replaced more than ${formatDuration(wantedMs)} ago will be removed, and cannot be read again. Current values stay.`,
           action: 'Shorten',
         };
       }}
     >
-      {() => <SettingsFields {...keyspace} />}
+      {() => <SettingsFields {...before} />}
     </FormButton>
   );
 }
@@ -133,19 +146,27 @@ function toReplication(values: FormValues): object | undefined {
   return { mode: 'leaderless', factor, write, read, values: values.text('values') };
 }
 
-function SettingsFields(settings: Partial<Settings>) {
-  const initial = (name: keyof Settings, format: (value: number) => string): string | undefined => {
-    const value = settings[name] ?? 0;
-    return value === 0 ? undefined : format(value);
+function toFields(settings: Settings): Readonly<Record<keyof Settings, string>> {
+  const toText = (value: number | undefined, format: (value: number) => string = String): string =>
+    value === undefined || value === 0 ? '' : format(value);
+  return {
+    default_ttl_ms: toText(settings.default_ttl_ms, formatDuration),
+    retention_ms: toText(settings.retention_ms, formatDuration),
+    key_bytes_max: toText(settings.key_bytes_max),
+    value_bytes_max: toText(settings.value_bytes_max),
+    quota_bytes: toText(settings.quota_bytes),
   };
+}
+
+function SettingsFields(initial: Partial<Record<keyof Settings, string>>) {
   return (
     <>
       <div class="row">
         <Field
           label="Default TTL"
           name="default_ttl_ms"
-          initial={initial('default_ttl_ms', formatDuration)}
-          pattern={DURATION_PATTERN}
+          initial={initial.default_ttl_ms}
+          format={DURATION}
           placeholder="none"
           hint="For new values without a TTL: 90s, 15m, 12h or 30d."
         />
@@ -153,8 +174,8 @@ function SettingsFields(settings: Partial<Settings>) {
           <Field
             label="Retention of old versions"
             name="retention_ms"
-            initial={initial('retention_ms', formatDuration)}
-            pattern={DURATION_PATTERN}
+            initial={initial.retention_ms}
+            format={DURATION}
             placeholder="10m"
             hint="How far back reads and watches can begin."
           />
@@ -164,7 +185,7 @@ function SettingsFields(settings: Partial<Settings>) {
         <Field
           label="Maximum key size, in bytes"
           name="key_bytes_max"
-          initial={initial('key_bytes_max', String)}
+          initial={initial.key_bytes_max}
           type="number"
           min={1}
           placeholder="default"
@@ -172,7 +193,7 @@ function SettingsFields(settings: Partial<Settings>) {
         <Field
           label="Maximum value size, in bytes"
           name="value_bytes_max"
-          initial={initial('value_bytes_max', String)}
+          initial={initial.value_bytes_max}
           type="number"
           min={1}
           placeholder="default"
@@ -182,7 +203,7 @@ function SettingsFields(settings: Partial<Settings>) {
         <Field
           label="Quota, in bytes"
           name="quota_bytes"
-          initial={initial('quota_bytes', String)}
+          initial={initial.quota_bytes}
           type="number"
           min={1}
           placeholder="none"

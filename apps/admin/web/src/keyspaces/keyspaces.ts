@@ -1,8 +1,8 @@
 import { effect, signal } from '@preact/signals';
 import { useRef } from 'preact/hooks';
 import type { Keyspace as KeyspaceShape } from '@holdfast/transport/http-api';
-import { describeError, request, RequestError } from '../api/request.ts';
-import { changes, readAll, type Resource, useResource } from '../api/resource.ts';
+import { describeError, RequestError } from '../api/request.ts';
+import { changes, readAll, readJson, type Resource, useResource } from '../api/resource.ts';
 import { caller } from '../api/rights.ts';
 import { isRefused } from '../api/session.ts';
 import { view } from '../app/address.ts';
@@ -58,20 +58,31 @@ export function followKeyspaces(): void {
   });
 }
 
+/**
+ * The gateway needs a majority of the nodes to list keyspaces, but leaderless ones work without it. No keyspace can be created or
+ * replaced then either, so the copy of any node serves.
+ */
+async function readLastKnown(error: unknown, abort?: AbortSignal): Promise<readonly Keyspace[]> {
+  if (!(error instanceof RequestError) || error.status < 503) throw error;
+  return readJson<readonly Keyspace[]>('v1/dashboard/keyspaces', abort).catch(() => {
+    throw error;
+  });
+}
+
 /** Unlike {@link keyspaces}, the result is current. */
 export function readKeyspaces(abort?: AbortSignal): Promise<readonly Keyspace[]> {
-  return readAll<Keyspace>('v1/gateway/keyspaces', 'keyspaces', abort);
+  return readAll<Keyspace>('v1/gateway/keyspaces', 'keyspaces', abort).catch((error: unknown) =>
+    readLastKnown(error, abort),
+  );
 }
 
 /** A list with the keyspace of this name, if it exists. */
 async function readKeyspace(name: string): Promise<readonly Keyspace[]> {
   try {
-    return [
-      (await (await request(`v1/gateway/keyspaces/${encodeURIComponent(name)}?settings`)).json()) as Keyspace,
-    ];
+    return [await readJson<Keyspace>(`v1/gateway/keyspaces/${encodeURIComponent(name)}?settings`)];
   } catch (error) {
     if (error instanceof RequestError && error.code === 'HF_KEYSPACE_NOT_FOUND') return [];
-    throw error;
+    return (await readLastKnown(error)).filter((one) => one.name === name);
   }
 }
 

@@ -11,9 +11,12 @@ import { request, RequestError } from '../api/request.ts';
 import { isRefused, key } from '../api/session.ts';
 import { navigate, timeQuery, view } from '../app/address.ts';
 import { windowLength, slide } from './slide.ts';
+import { awaitTurn, claimStream } from './stream-turn.ts';
 
 const EVENTS_MAX = 500;
 const RETRY_MS = 1000;
+/** Nodes report their sampled keys this often, in milliseconds. */
+const HEAT_MS = 10_000;
 /** The admin app sends a state every second. After this much silence, it counts as unreachable. */
 const SILENCE_MS_MAX = 8000;
 
@@ -55,8 +58,8 @@ const TAKE: { readonly [Name in keyof StreamEvents]: (data: StreamEvents[Name]) 
     const fresh = more.filter(({ id, atMs }) => !known.has(`${id} ${atMs}`));
     events.value = [...fresh.toReversed(), ...events.value].slice(0, EVENTS_MAX);
   },
-  heat: ({ atMs }) => {
-    heatAtMs.value = atMs;
+  heat: () => {
+    heatAtMs.value = Date.now();
   },
 };
 
@@ -115,12 +118,15 @@ async function read(query: string, signal: AbortSignal): Promise<void> {
     );
     return step.finally(() => clearTimeout(timer));
   };
-  const options = { signal: AbortSignal.any([signal, silence.signal]) };
+  const options = { signal: AbortSignal.any([signal, silence.signal]), isStream: true };
   const { body } = await inTime(request(`v1/dashboard/stream?${query}`, options));
   if (body === null) return;
+  /** The ranges are the last part of the picture with which a stream begins. */
+  let isComplete = false;
   const parser = createParser({
     onEvent: ({ event = '', data }) => {
       if (isKnown(event)) TAKE[event](JSON.parse(data) as never);
+      isComplete ||= event === 'ranges';
     },
   });
   const pieces = body.pipeThrough(new TextDecoderStream()).getReader();
@@ -132,5 +138,10 @@ async function read(query: string, signal: AbortSignal): Promise<void> {
       isRefused.value = false;
       parser.feed(text);
     });
+    if (claimStream() || !isComplete) continue;
+    await pieces.cancel();
+    // This tab misses the events of the heatmap.
+    if (!document.hidden && Date.now() - heatAtMs.peek() >= HEAT_MS) heatAtMs.value = Date.now();
+    return awaitTurn();
   }
 }

@@ -1,7 +1,7 @@
 /** The meaning of each figure, and its normal values. */
 export const EXPLANATIONS = {
   operations:
-    'Reads and writes that the nodes answer, per second. A scan counts once for each page, a batch once for each of its operations.',
+    'Reads and writes that the nodes have served, per second, without refused attempts. A scan counts once for each page, a batch once for each of its operations.',
   readLatency:
     'From the arrival of a read at a node to its answer, without the way through the gateway. A strong read asks a majority first. p99: 99 of 100 are faster.',
   writeLatency:
@@ -27,7 +27,7 @@ export const EXPLANATIONS = {
   replicas: 'The responding nodes that have a replica of the range.',
   size: 'About what the range takes on a node, with old versions and indexes.',
   heatmap:
-    'Keys from top to bottom, time from left to right. Nodes sample the keys that they are asked for. Keys share rows; one that is as busy as a whole row has its own.',
+    'Keys from top to bottom, time from left to right. Nodes sample the keys that they serve. Keys share rows; one that is as busy as a whole row has its own.',
 } as const;
 
 export type Explained = keyof typeof EXPLANATIONS;

@@ -5,14 +5,17 @@ import { type Action, listNamedKeyspaces, perform, toCurl } from '../api/action.
 import { describeError, randomId } from '../api/request.ts';
 import { key } from '../api/session.ts';
 import { parameters } from '../app/address.ts';
+import { ConflictChoice } from '../data/conflict-choice.tsx';
+import type { Conflict, Resolution } from '../data/merge-edit.ts';
 import { useKeyspaceCheck } from '../keyspaces/keyspaces.ts';
-import { FormValues } from './form-values.ts';
+import { type Fields, type Format, FormValues } from './form-values.ts';
 import { useFreeze } from './freeze.ts';
 import { useProblem } from './late-problems.tsx';
 import { Modal } from './modal.tsx';
 import { Problem } from './page.tsx';
 import { ask, type Question } from './question.tsx';
 import { Shell } from './shell.tsx';
+import { compareWithStored, labelConflict, type Stored } from './stored-fields.ts';
 
 type Confirmation = Omit<Question, 'lines'> | undefined;
 
@@ -20,9 +23,12 @@ interface FormProps {
   readonly title: string;
   /** The label of the submit button. */
   readonly submit: string;
-  readonly toAction: (values: FormValues) => Action;
+  /** Every form whose request can replace something has this. */
+  readonly stored?: Stored;
+  /** @param current the edited fields as they are stored at the time of saving */
+  readonly toAction: (values: FormValues, current?: Fields) => Action;
   /** The question before the request; undefined if these values destroy nothing. */
-  readonly toQuestion?: (values: FormValues) => Confirmation | Promise<Confirmation>;
+  readonly toQuestion?: (values: FormValues, current?: Fields) => Confirmation;
   /** Gets the JSON of the response. */
   readonly onDone?: (result: unknown) => void;
   readonly children: (values: FormValues) => ComponentChildren;
@@ -47,7 +53,8 @@ effect(() => {
 export function FormButton({ button, class: style, label, ...form }: FormButtonProps) {
   const id = useMemo(randomId, []);
   useLayoutEffect(() => {
-    if (opened.peek()?.id === id) opened.value = { id, form };
+    // An edit keeps what it has begun with. Otherwise a poll would hide the change of another writer from the comparison.
+    if (opened.peek()?.id === id && form.stored?.before === undefined) opened.value = { id, form };
   });
   return (
     <button type="button" class={style} aria-label={label} onClick={() => (opened.value = { id, form })}>
@@ -66,10 +73,11 @@ export function FormLayer() {
 }
 
 function FormDialog(props: FormProps & { readonly onClose: () => void }) {
-  const { title, submit, toAction, toQuestion, onDone, onClose, children } = props;
+  const { title, submit, stored, toAction, toQuestion, onDone, onClose, children } = props;
   const form = useRef<HTMLFormElement>(null);
   const values = useSignal(new FormValues());
   const problem = useProblem(title);
+  const conflicts = useSignal<readonly Conflict[]>([]);
   const checkKeyspace = useKeyspaceCheck();
   const isBusy = useSignal(false);
   /** Until then, closing the form prevents the request. */
@@ -93,49 +101,81 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
     });
     return () => observer.disconnect();
   }, []);
-  const send = async (): Promise<void> => {
-    const action = toAction(read());
-    isBusy.value = true;
-    const question = await toQuestion?.(values.value);
-    isBusy.value = false;
-    if (isClosed.current) return;
-    if (question !== undefined && !(await ask({ ...question, lines: { curl: toCurl(action) } }))) return;
-    isBusy.value = true;
-    problem.value = '';
-    try {
-      const named = listNamedKeyspaces(action);
-      if (named.length > 0) await checkKeyspace((name) => named.includes(name));
-      if (isClosed.current) return;
-      isSent.value = true;
-      const owner = key.peek();
-      const result = await perform(action);
-      // The button may have opened another form meanwhile, and the result is not for the next user of the tab.
-      if (!isClosed.current) onClose();
-      if (key.peek() === owner) onDone?.(result);
-    } catch (error) {
-      problem.value = describeError(error);
-    }
-    isSent.value = false;
-    isBusy.value = false;
+  const forgetRefusal = (): void => {
+    [problem.value, conflicts.value] = ['', []];
   };
+  const save = async (resolution?: Resolution): Promise<void> => {
+    const typed = read();
+    const wanted = toAction(typed);
+    const named = listNamedKeyspaces(wanted);
+    const check = async () => {
+      if (named.length > 0) await checkKeyspace((name) => named.includes(name));
+      if (stored === undefined) return { values: typed, current: undefined };
+      const found = await compareWithStored(stored, typed, wanted.body, resolution);
+      conflicts.value = found.conflicts;
+      if (found.conflicts.length === 0) return found;
+      throw new Error(
+        stored.before === undefined
+          ? 'Not saved: one with this name exists already.'
+          : 'Not saved: someone else has changed this since you opened the form.',
+      );
+    };
+    let checked = await check();
+    if (isClosed.current) return;
+    const question = checked.values && toQuestion?.(checked.values, checked.current);
+    if (question !== undefined) {
+      const curl = toCurl(toAction(checked.values ?? typed, checked.current));
+      // The focus returns to the submit button only if that is enabled.
+      isBusy.value = false;
+      if (!(await ask({ ...question, lines: { curl } }))) return;
+      isBusy.value = true;
+      // The answer can have taken any time.
+      checked = await check();
+      if (isClosed.current) return;
+    }
+    if (checked.values === undefined) return close();
+    isSent.value = true;
+    const owner = key.peek();
+    const result = await perform(toAction(checked.values, checked.current));
+    // The button may have opened another form meanwhile, and the result is not for the next user of the tab.
+    if (!isClosed.current) onClose();
+    if (key.peek() === owner) onDone?.(result);
+  };
+  const send = (resolution?: Resolution): void => {
+    if (isBusy.value) return;
+    forgetRefusal();
+    isBusy.value = true;
+    void save(resolution)
+      .catch((error: unknown) => (problem.value = describeError(error)))
+      .finally(() => ([isBusy.value, isSent.value] = [false, false]));
+  };
+  const labelled = useMemo(
+    () => conflicts.value.map((one) => labelConflict(one, form.current)),
+    [conflicts.value],
+  );
   return (
     <Modal title={title} isUnsaved={isChanged.value && !isSent.value} onClose={close}>
       <form
         ref={form}
-        onInvalidCapture={() => (problem.value = '')}
+        onInvalidCapture={forgetRefusal}
         onInput={() => {
           isChanged.value = true;
+          if (conflicts.value.length > 0) forgetRefusal();
           read();
         }}
         onSubmit={(event) => {
           event.preventDefault();
-          if (!isBusy.value) void send();
+          send();
         }}
       >
         <div class="fields" {...freeze}>
           {children(values.value)}
         </div>
         <Problem text={problem.value} />
+        <ConflictChoice
+          conflicts={labelled}
+          onResolve={({ keeps }) => send({ conflicts: conflicts.value, keeps })}
+        />
         <Shell curl={toCurl(toAction(values.value))} />
         <div class="buttons">
           <button type="button" disabled={isSent.value} onClick={close}>
@@ -161,14 +201,14 @@ interface FieldProps extends Labelled {
   readonly initial?: string | undefined;
   readonly placeholder?: string;
   readonly required?: boolean;
-  readonly pattern?: string;
+  readonly format?: Format;
   readonly min?: number;
   readonly step?: number | 'any';
   /** Other values can be typed too. */
   readonly suggestions?: readonly string[];
 }
 
-export function Field({ label, hint, initial, suggestions, type, ...input }: FieldProps) {
+export function Field({ label, hint, initial, suggestions, type, format, ...input }: FieldProps) {
   const id = useId();
   return (
     <div class="field">
@@ -177,6 +217,12 @@ export function Field({ label, hint, initial, suggestions, type, ...input }: Fie
         id={id}
         type={type as 'text'}
         defaultValue={initial}
+        pattern={format?.pattern}
+        onInput={({ currentTarget }) =>
+          currentTarget.setCustomValidity(
+            currentTarget.validity.patternMismatch ? (format?.advice ?? '') : '',
+          )
+        }
         autocomplete="off"
         spellcheck={false}
         aria-describedby={hint === undefined ? undefined : `${id}-hint`}

@@ -1,0 +1,73 @@
+import { RequestError } from '../api/request.ts';
+import { readJson } from '../api/resource.ts';
+import { type Conflict, mergeEdit, type Resolution, type Version } from '../data/merge-edit.ts';
+import type { Fields, FormValues } from './form-values.ts';
+
+/** What the request of a form would replace. */
+export type Stored =
+  /** The form edits it. `before` has the texts with which its inputs begin. */
+  | { readonly before: Fields; readonly read: () => Promise<Fields | undefined> }
+  /** The form creates it, with a request that also replaces one of the same name. */
+  | { readonly before?: undefined; readonly read: (values: FormValues) => Promise<object | undefined> };
+
+interface Comparison {
+  readonly conflicts: readonly Conflict[];
+  /** What to save if there are no conflicts; undefined if the user keeps what is stored. */
+  readonly values: FormValues | undefined;
+  readonly current?: Fields | undefined;
+}
+
+/**
+ * Applies the inputs that the user has changed to what is stored now. The API has no conditions for these objects, so a change in the
+ * moment between this read and the write is not seen.
+ *
+ * @param body of the form's request @throws RequestError
+ */
+export async function compareWithStored(
+  stored: Stored,
+  values: FormValues,
+  body: object | undefined,
+  resolution: Resolution | undefined,
+): Promise<Comparison> {
+  if (stored.before === undefined) {
+    const existing = await stored.read(values);
+    const { conflicts, merged } = mergeEdit(
+      undefined,
+      toVersion(body ?? {}),
+      existing && toVersion(existing),
+      resolution,
+    );
+    return { conflicts, values: merged && values };
+  }
+  const current = await stored.read();
+  const [before, mine] = [stored.before, values.over(stored.before)].map(toVersion);
+  const { conflicts, merged } = mergeEdit(before, mine, current && toVersion(current), resolution);
+  return { conflicts, values: merged && values.with(JSON.parse(merged.text) as Fields), current };
+}
+
+function toVersion(content: object): Version {
+  return { text: JSON.stringify(content, undefined, 2), contentType: 'application/json' };
+}
+
+/** A conflict with the label and the texts of its input. */
+export function labelConflict(conflict: Conflict, form: HTMLFormElement | null): Conflict {
+  const { field, mine = '""', stored = '""' } = conflict;
+  if (field === undefined) return conflict;
+  const input = form?.elements.namedItem(field) as HTMLInputElement | null | undefined;
+  const toText = (json: string): string =>
+    (JSON.parse(json) as string) || (input?.type === 'checkbox' ? 'off' : '(empty)');
+  return { field: input?.labels?.[0]?.textContent ?? field, mine: toText(mine), stored: toText(stored) };
+}
+
+/** Undefined if there is nothing at this path. @throws RequestError */
+export async function readStored<T, Picked>(
+  path: string,
+  pick: (found: T) => Picked,
+): Promise<Picked | undefined> {
+  try {
+    return pick(await readJson<T>(path));
+  } catch (error) {
+    if (error instanceof RequestError && error.status === 404) return undefined;
+    throw error;
+  }
+}

@@ -139,6 +139,7 @@ const BODIES: Readonly<Record<string, object>> = {
   '/v1/keyspaces/{name}': {},
   '/v1/keyspaces/{keyspace}/indexes/{name}': { fields: ['city'] },
   '/v1/keyspaces/{keyspace}/schema': {},
+  '/v1/keyspaces/{keyspace}/keys': { k: 1 },
   '/v1/keyspaces/{keyspace}/keys/{key}:change': { add: ['pen'] },
   '/v1/query': { query: 'SELECT _key FROM x' },
   '/v1/statements': { statements: [{ query: 'SELECT _key FROM x' }] },

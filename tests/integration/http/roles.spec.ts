@@ -66,6 +66,7 @@ const REQUESTS: Readonly<Record<Caller, Readonly<Record<string, object | null>>>
   },
   write: {
     'PUT ~/keys/x': {},
+    'POST ~/keys': { x: {} },
     'PATCH ~/keys/x': {},
     'DELETE ~/keys/x': null,
     'POST ~/keys/x:increment': null,

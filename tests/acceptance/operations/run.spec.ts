@@ -46,6 +46,12 @@ it('starts an admin app again that has crashed, and exits when the data node has
   expect(await ended).toMatchObject({ code: 1, err: expect.stringContaining('data-node has ended') });
 });
 
+it('names the credentials that a backup to a place of the caller needs', async () => {
+  await startMachine();
+  const { code, err } = await holdfast('backup', 'create', join(session.directory, 'own-backups'));
+  expect([code === 0, err]).toEqual([false, expect.stringContaining('HOLDFAST_CLIENT_TOKEN_FILE')]);
+});
+
 it('reports a schedule of backups that the admin app can no longer run', async () => {
   const before = await startMachine();
   expect(await holdfast('backup', 'schedule', '--cron', '0 1 * * *')).toMatchObject({ code: 0 });

@@ -8,8 +8,9 @@ import {
   parsePlace,
   type PlaceAddress,
 } from '@holdfast/backup/node';
+import { hasCode } from '@holdfast/client';
 import { decodeFile, isLoopback, parseHost } from '@holdfast/io';
-import { hasCode, withDetail } from '@holdfast/wire';
+import { toClusterError } from '../client-error.ts';
 import { ClusterError } from '../cluster-error.ts';
 import {
   type ConnectionOptions,
@@ -97,7 +98,8 @@ async function connectThrough(gateway: Target): ReturnType<typeof connectToNodes
   } catch (error) {
     const isMissing = nodes.tls === undefined || clientToken() === undefined;
     if (!isMissing || !hasCode(error, 'HF_UNAVAILABLE', 'HF_UNAUTHENTICATED')) throw error;
-    throw withDetail(error, `${error.detail ?? error.info.title}. ${NODE_CREDENTIALS_ADVICE}`);
+    const detail = `${error.detail ?? error.info.title}. ${NODE_CREDENTIALS_ADVICE}`;
+    throw new ClusterError({ ...toClusterError(error).problem, detail });
   }
 }
 

@@ -93,7 +93,7 @@ class _Operation(Entry):
     # The error that is a result of this operation, and its conversion.
     expected: tuple[str, Callable[[HoldfastError], Any]] | None = None
     maybe_applied: bool = False
-    # Set while `text` is a key with its value, as a member of an object. Returns the same put as an operation.
+    # Set while `text` is a member of an object, a key with its value. Returns the put as an operation.
     expand: Callable[[], _Operation] | None = None
 
 
@@ -254,7 +254,7 @@ def send_many[T](
 def put_many(
     keyspace: KeyspaceLike[Any], pairs: BulkInput[Any], each: dict[str, Any], options: dict[str, Any]
 ) -> list[Any]:
-    """Many puts whose options `each` are plain share a transaction, with one idempotency key and one record."""
+    """Many puts with plain options `each` share a transaction, with one idempotency key and one record."""
     batch, codec, shared = Batch(keyspace._transport), keyspace.codec, {"has_own_key": False}
     is_json = codec is JSON or isinstance(codec, ModelCodec)
     are_members = is_json and each.keys() <= {"ttl_ms"}
@@ -287,7 +287,7 @@ class _Sender:
     def __init__(
         self, transport: Transport, options: dict[str, Any], put_options: dict[str, Any] | None = None
     ) -> None:
-        """With `put_options`, all operations are puts with these options, and many can share a transaction."""
+        """With `put_options`, all operations are puts with these options, and can share a transaction."""
         self._transport = transport
         self.combines = put_options is not None
         self._expiry = expiry_headers(put_options or {})

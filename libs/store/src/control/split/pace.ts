@@ -6,7 +6,7 @@ const REST_MS_MAX = 300;
 const HURRY_MS = 120_000;
 
 /**
- * The pause after a step of a split while clients write to the range, in milliseconds. Clients should notice little of the
+ * The pause after a step of a split while clients use the range, in milliseconds. Clients should notice little of the
  * copies, but their writes add local keys: the pauses shrink with time, so that the steps catch up.
  *
  * @param stepMs from the proposal of the step until it was applied

@@ -162,6 +162,7 @@ export class Splits implements Service {
   #propose(replica: Replica, key: Uint8Array, step: SplitStep): void {
     const { clock, life } = this.#context;
     const { index } = replica.applied;
+    const reads = replica.load.reads.count;
     const sinceMs = clock.monotonicMs();
     const begunMs = this.#begunAt(replica, step, sinceMs);
     const goOn = (): void => {
@@ -173,7 +174,8 @@ export class Splits implements Service {
         step.kind === 'divide' ? 0 : restAfterStep(clock.monotonicMs() - sinceMs, sinceMs - begunMs);
       // The replica updates its descriptor and position after the responses of an entry.
       clock.defer(() => {
-        if (replica.applied.index > index + 1) clock.schedule(pauseMs, goOn);
+        const isInUse = replica.applied.index > index + 1 || replica.load.reads.count > reads;
+        if (isInUse) clock.schedule(pauseMs, goOn);
         else goOn();
       });
     };

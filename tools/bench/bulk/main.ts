@@ -22,6 +22,9 @@ ${STORE_USAGE}`;
 
 /** The pause between two gets beside a task, in milliseconds. */
 const GET_INTERVAL_MS = 50;
+/** What the servers of an idle store use. */
+const IDLE_CORES_MAX = 0.15;
+const IDLE_WAIT_SECONDS_MAX = 120;
 
 const { values } = parseArgs({
   options: {
@@ -72,6 +75,18 @@ async function measure(store: Store, tasks: Tasks, name: TaskName): Promise<Run>
   };
 }
 
+/** Waits for the compactions and splits that earlier tasks have left, which would slow the next one. */
+async function waitUntilIdle(stores: readonly Store[]): Promise<void> {
+  const readTotal = (): number =>
+    stores.flatMap((store) => Object.values(store.readCpuSeconds())).reduce((sum, one) => sum + one);
+  for (let [second, before] = [0, readTotal()]; second < IDLE_WAIT_SECONDS_MAX; second++) {
+    await sleep(1000);
+    const total = readTotal();
+    if (total - before < IDLE_CORES_MAX * stores.length) return;
+    before = total;
+  }
+}
+
 async function main(): Promise<void> {
   console.log(describeMachine());
   await using stack = new AsyncDisposableStack();
@@ -85,6 +100,7 @@ async function main(): Promise<void> {
     const order = round % 2 === 0 ? [...stores.keys()] : [...stores.keys()].reverse();
     for (const [task, name] of names.entries())
       for (const i of order) {
+        await waitUntilIdle(stores);
         const run = await measure(stores[i], tasks[i], name);
         runs[task][i].push(run);
         console.error(`round ${round + 1}, ${name}, ${stores[i].name}: ${toFigure(run.seconds)} s`);

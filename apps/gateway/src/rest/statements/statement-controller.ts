@@ -92,7 +92,7 @@ async function stream(
       if (page.rows.length > 0) await lines.write(formatLines(page));
       if (page.cursor === undefined || statement.hasOnePage) break;
       exchange.throwIfEnded();
-      page = await statement.fetchPage(page.cursor);
+      page = await statement.fetchPage(page);
       warnings ??= page.warnings;
     }
     lines.end(statement.formatEnd(count, { ...page, warnings }));

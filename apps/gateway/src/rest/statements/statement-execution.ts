@@ -127,14 +127,17 @@ export class StatementExecution {
   }
 
   /**
-   * @param cursor that of the previous page of the same response
+   * @param previous the previous page of the same response
    * @returns its `changes` include those of the earlier pages
    * @throws HoldfastError, also if a row of a change fails outside of a transaction
    */
-  async fetchPage(cursor?: string): Promise<StatementPage> {
+  async fetchPage(previous?: StatementPage): Promise<StatementPage> {
+    const { cursor, nextBatch } = previous ?? {};
     const { runner, wanted } = this.#parts;
     this.#cursor = cursor ?? wanted.cursor;
-    const page = await runner.page(cursor === undefined ? wanted : { ...wanted, cursor, isStreamed: true });
+    const page = await runner.page(
+      cursor === undefined ? wanted : { ...wanted, cursor, nextBatch, isStreamed: true },
+    );
     const { rows, changes, transaction } = page;
     // The commit of a transaction pays for its writes.
     const changed = transaction === undefined ? (changes?.changed ?? 0) : 0;

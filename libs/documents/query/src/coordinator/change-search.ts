@@ -9,6 +9,7 @@ import type { RowsPlan } from '../plan/select-plan.ts';
 import { planHolderQueries } from './holder-search.ts';
 import type { InsertedPart } from './insert-source.ts';
 import { KeyspaceReader, remainingMs, type RequestScope } from './keyspace-reader.ts';
+import { countChars, isSmall, NextBatch } from './next-batch.ts';
 import { isLateError, type SelectPage } from './result-page.ts';
 import type { ResultPosition } from './statement-cursor.ts';
 import { STATEMENT_ROWS_MAX } from './statement.ts';
@@ -39,6 +40,8 @@ export interface Selection {
   readonly orders: readonly Uint8Array[];
   /** The last key that a batch covers. Undefined when the statement has no rows after these. */
   readonly through?: Uint8Array | undefined;
+  /** It is from before the commit of the previous batch. */
+  readonly isEarly?: boolean;
 }
 
 /** Finds the rows of one change. Its methods throw `HoldfastError`, which can be an {@link ExcessError}. */
@@ -46,6 +49,8 @@ export class ChangeSearch {
   readonly #scope: RequestScope;
   readonly #reader: KeyspaceReader;
   readonly #advice: string;
+  /** The first batch that this request has found begins to read its successor. It never rejects. */
+  nextBatch: Promise<NextBatch | undefined> | undefined;
 
   /** @param advice what works if the statement is too much for one transaction */
   constructor(scope: RequestScope, reader: KeyspaceReader, advice: string) {
@@ -140,6 +145,28 @@ export class ChangeSearch {
     after: Uint8Array | undefined,
     rowsMax: number,
   ): Promise<Selection> {
+    const { isStreamed = false, nextBatch } = this.#scope.request;
+    const early = nextBatch?.take(after);
+    const page = early ?? (await this.#searchBatch(planned, after, rowsMax));
+    const { revision, rows, orders, position } = page;
+    const hasMore = rows.length > rowsMax;
+    const through = hasMore ? orders[rowsMax - 1] : position?.after;
+    if (isStreamed && hasMore && through !== undefined && isSmall(page)) {
+      // After a failure, the next request reads for itself, and reports the error.
+      this.nextBatch ??= this.#searchBatch(planned, through, rowsMax).then(
+        (next) => new NextBatch(through, next),
+        () => undefined,
+      );
+    }
+    const parts = [{ planned, rows: await this.#read(planned, rows.slice(0, rowsMax), 0) }];
+    return { revision, parts, orders, through, isEarly: early !== undefined };
+  }
+
+  #searchBatch(
+    planned: PlannedStatement,
+    after: Uint8Array | undefined,
+    rowsMax: number,
+  ): Promise<SelectPage> {
     const statement = { plan: planned.plan, keys: this.#reader.rows.keys };
     const options = { consistency: Consistency.strong, readsMax: BATCH_READS_MAX };
     // Only a further row tells whether a full batch has all of them.
@@ -147,17 +174,10 @@ export class ChangeSearch {
       this.#reader
         .select(statement, { ...options, endsAtMs: this.#getEndMs(share) })
         .page(after && { revision: 0, given: 0, after }, rowsMax + 1, 0);
-    const { revision, rows, orders, position } = await search(BATCH_SEARCH_SHARE).catch((error: unknown) => {
+    return search(BATCH_SEARCH_SHARE).catch((error: unknown) => {
       if (!isLateError(error)) throw error;
       return search(1);
     });
-    const parts = [{ planned, rows: await this.#read(planned, rows.slice(0, rowsMax), 0) }];
-    return {
-      revision,
-      parts,
-      orders,
-      through: rows.length > rowsMax ? orders[rowsMax - 1] : position?.after,
-    };
   }
 
   /** @param earlierChars those of the rows that are in memory already */
@@ -184,8 +204,4 @@ export class ChangeSearch {
     const retryAfterMs = Math.ceil(remainingMs(this.#scope));
     return new HoldfastError('HF_DEADLINE_EXCEEDED', { detail, outcome: 'not_applied', retryAfterMs });
   }
-}
-
-function countChars(texts: readonly string[]): number {
-  return texts.reduce((sum, { length }) => sum + length, 0);
 }

@@ -157,7 +157,9 @@ export class Change {
     try {
       if (transaction !== undefined) return await this.#buffer(transaction);
       if (committer === undefined) throw badRequest('this change must be part of a transaction');
-      return await committer.commit(this);
+      const page = await committer.commit(this);
+      const nextBatch = await this.#search.nextBatch;
+      return nextBatch === undefined ? page : { ...page, nextBatch };
     } finally {
       this.#search.release();
     }
@@ -217,6 +219,9 @@ export class Change {
       ? this.#findAll()
       : this.#search.findBatch(planned, this.#after, batchRows));
     const { writes, failures } = await this.#build(selection);
+    // A result without a commit has the revision of its read, which must not be before that of an earlier batch.
+    if (selection.isEarly === true && (failures.length > 0 || writes.length === 0))
+      return this.evaluate(isInRanges, batchRows);
     const { revision, orders } = selection;
     const fail = (failed: readonly RowFailure[]): SavedResult => ({
       changes: { ...describeChanges(0, failed, this.#reader.rows.keys), atomic: batchRows === undefined },

@@ -25,6 +25,54 @@ it('finishes the large changes of more callers than slow nodes can serve within 
   expect(await cluster.settle(db.query(counts).all())).toEqual([{ least: 1, most: 1, commits: 3 * CALLERS }]);
 });
 
+it('reads the next batch while one commits', async () => {
+  const latency = { minMs: 50, meanMs: 1, spikes: 0, bandwidth: 100_000 };
+  const cluster = new SimulatedCluster({ nodes: 1, latency }).startAll();
+  const db = cluster.connect(0);
+  await cluster.pass(3000);
+  const rows = Array.from({ length: 40 }, (_, i) => [`k${i}`, { n: 0 }] as const);
+  await cluster.settle(db.keyspace('default').setMany(rows));
+  const measure = async (): Promise<number> => {
+    const startMs = cluster.clock.nowMs();
+    const options = { pageSize: 2, atomic: false } as const;
+    await cluster.settle(db.query('UPDATE "default" SET n = n + 1 WHERE TRUE', [], options).changes());
+    return cluster.clock.nowMs() - startMs;
+  };
+  const aheadMs = await measure();
+  const page = db.statements.page.bind(db.statements);
+  db.statements.page = (request) => page({ ...request, isStreamed: false });
+  expect(aheadMs / (await measure())).toBeLessThan(0.75);
+});
+
+it.each([
+  ['changed', { n: 0 }, { n: 10 }, [11]],
+  ['repaired', { n: 'text' }, { n: 10 }, [11]],
+  ['deleted', { n: 0 }, undefined, []],
+])(
+  'uses the latest value of a row that is %s after it was read ahead',
+  async (_, before, after, expected) => {
+    const cluster = new SimulatedCluster({ nodes: 1 }).startAll();
+    const db = cluster.connect(0);
+    const table = db.keyspace('default');
+    await cluster.pass(3000);
+    await cluster.settle(table.setMany(Object.entries({ a: { n: 0 }, b: { n: 0 }, c: before })));
+    const page = db.statements.page.bind(db.statements);
+    let revision = 0;
+    db.statements.page = async (request) => {
+      if (request.nextBatch !== undefined)
+        ({ revision } = await (after === undefined ? table.delete('c') : table.set('c', after)));
+      return page(request);
+    };
+    const options = { pageSize: 1, atomic: false } as const;
+    const change = db.query('UPDATE "default" SET n = n + 1 WHERE TRUE', [], options).changes();
+    const result = await cluster.settle(change);
+    expect(revision).toBeGreaterThan(0);
+    expect(result.revision).toBeGreaterThanOrEqual(revision);
+    const stored = await cluster.settle(db.query('SELECT n FROM "default" ORDER BY _key').all());
+    expect(stored).toEqual([1, 1, ...expected].map((n) => ({ n })));
+  },
+);
+
 it('says how far a change had come when its keyspace was replaced', async () => {
   const cluster = new SimulatedCluster({ nodes: 1 }).startAll();
   const db = cluster.connect(0);

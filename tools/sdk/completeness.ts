@@ -18,8 +18,9 @@ const HARMLESS = [
   /cannot be used as .* name\. Renamed to /,
   /OpenAPI 3\.1 support is still in beta/,
   /Response examples can currently only be generated/,
-  // It refers to a schema that admits any JSON value.
+  // Both refer to a schema that admits any JSON value.
   /Failed to get the schema name: null$/,
+  /Codegen property is null .* Default to typing\.Any\.$/,
   // The page of a PHP method with such a parameter then has no example value.
   /Type mixed not handled properly in setParameterExampleValue$/,
 ];

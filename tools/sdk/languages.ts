@@ -7,7 +7,7 @@ const ROOT = join(import.meta.dirname, '..', '..');
 /** Where generators and generated clients are kept. */
 export const WORK = join(ROOT, '.holdfast', 'sdk');
 const SMOKE = join(ROOT, 'sdks', 'smoke');
-const OPENAPI_GENERATOR = '7.16.0';
+const OPENAPI_GENERATOR = '7.27.0';
 const OPENAPI_PYTHON_CLIENT = '0.29.1';
 const OAPI_CODEGEN = 'v2.9.0';
 
@@ -201,7 +201,8 @@ function buildGo(directory: string, source: string): void {
 /** OpenAPI Generator. */
 function generate(language: string, directory: string, ...options: readonly string[]): string {
   const args = ['generate', '-i', DOCUMENT, '-g', language, '-o', directory, ...options];
-  return capture(directory, 'java', '-jar', generatorJar(), ...args);
+  // Otherwise Java warns of a library of the generator, and every warning counts as a gap.
+  return capture(directory, 'java', '--sun-misc-unsafe-memory-access=allow', '-jar', generatorJar(), ...args);
 }
 
 /** Downloaded from Maven Central once. */

@@ -67,11 +67,8 @@ export class SchemaController {
     parameters: [KEYSPACE, IF_VERSION, DEADLINE, FENCE, ...RECORDED_CALL, REQUEST_ID],
     requestBody: {
       required: true,
-      content: json({
-        type: ['object', 'boolean'],
-        additionalProperties: true,
-        description: 'A JSON Schema of draft 2020-12.',
-      }),
+      // Given both types, OpenAPI Generator keeps only the boolean.
+      content: json({ description: 'A JSON Schema of draft 2020-12: an object, or a boolean.' }),
     },
     responses: {
       ...WRITE_PROBLEMS,

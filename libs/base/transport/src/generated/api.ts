@@ -2825,10 +2825,8 @@ export type VerifyIndexQuery = {
     readonly after?: string | undefined;
 };
 
-/** A JSON Schema of draft 2020-12. */
-export type SetSchemaBody = {
-    [key: string]: unknown;
-} | boolean;
+/** A JSON Schema of draft 2020-12: an object, or a boolean. */
+export type SetSchemaBody = unknown;
 
 export type SetSchemaQuery = {
     /** `next` of the previous page. */

@@ -267,7 +267,8 @@ class StatementPrinter {
     let stoppedAt: string | undefined;
     const warned = new Set<string>();
     do {
-      const page = await source.page({ ...options, text, parameters, cursor }).catch((error: unknown) => {
+      const readsAhead = changes !== undefined;
+      const page = await source.page({ ...options, text, parameters, cursor, readsAhead }).catch((error: unknown) => {
         // The outcome of this error is that of one page.
         if (changes === undefined || !(error instanceof HoldfastError)) throw error;
         this.#changes(changes);
@@ -303,12 +304,14 @@ class StatementPrinter {
     if (changes !== undefined && rows === 0) this.#changes(changes);
     else if (this.#output.interactive) this.#output.note(formatCount(rows));
     if (cursor !== undefined) this.#output.note('the statement was interrupted before its last row');
-    this.#noteCursor(stoppedAt);
+    this.#noteCursor(stoppedAt, idempotencyKey !== undefined && (changes?.failed ?? 0) > 0);
     await this.#awaitOutput(changes, cursor === undefined);
   }
 
-  #noteCursor(cursor: string | undefined): void {
-    if (cursor !== undefined) this.#output.note(`to continue, run it again with --cursor=${cursor}`);
+  /** @param isKeyUsed the failure of a row is recorded, so the same idempotency key would only repeat it */
+  #noteCursor(cursor: string | undefined, isKeyUsed = false): void {
+    const key = isKeyUsed ? 'a new --idempotency-key and ' : '';
+    if (cursor !== undefined) this.#output.note(`to continue, run it again with ${key}--cursor=${cursor}`);
   }
 
   /** @throws UsageError, or ClusterError with the outcome `applied` for a statement that changes rows */

@@ -203,7 +203,7 @@ export function durationMs(text: string, name: string, max: number): number {
   const value = Number(digits) * (UNIT_MS[unit] ?? Number.NaN);
   if (!(value <= max)) {
     throw new HoldfastError('HF_BAD_REQUEST', {
-      detail: `${name} must be a duration such as 30, 500ms or 2h, at most ${max} ms`,
+      detail: `${name} must be a duration such as 30, 500ms or 2h, from 1 to ${max} ms`,
     });
   }
   return value;
@@ -231,7 +231,8 @@ export function wantsBase64(headers: Headers): boolean {
   throw new HoldfastError('HF_BAD_REQUEST', { detail: 'Holdfast-Value-Encoding must be base64' });
 }
 
-function isTrue(header: Multiple, name: string): boolean {
+/** A header field that is `true` or absent. @throws HoldfastError HF_BAD_REQUEST. */
+export function isTrue(header: Multiple, name: string): boolean {
   const value = single(header, name);
   if (value === undefined || value === 'true') return value !== undefined;
   throw new HoldfastError('HF_BAD_REQUEST', { detail: `${name} must be true` });

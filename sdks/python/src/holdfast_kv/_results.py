@@ -516,7 +516,8 @@ def batch_error(results: list[Any], has_effect: bool) -> BatchError:
     failures = [result for result in results if isinstance(result, HoldfastError)]
     uncertain = sum(failure.outcome != "not_applied" for failure in failures)
     caveat = f", of which {uncertain} may have been applied" if uncertain else ""
-    detail = f"{len(failures)} of {len(results)} entries have failed{caveat}; the first: {failures[0].detail}"
+    first = f"the first has the index {results.index(failures[0])}: {failures[0].detail}"
+    detail = f"{len(failures)} of {len(results)} entries have failed{caveat}; {first}"
     error = BatchError(failures[0].code, detail, outcome="unknown" if has_effect else "not_applied")
     error.results, error.__cause__ = results, failures[0]
     return error

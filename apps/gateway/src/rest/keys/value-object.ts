@@ -13,6 +13,7 @@ import {
 import {
   badRequest,
   describeRow,
+  type ErrorCode,
   HoldfastError,
   KEY_BYTES_MAX,
   OpKind,
@@ -48,9 +49,9 @@ export function* readValueObject(
       throw new HoldfastError('HF_BATCH_TOO_LARGE', {
         detail: `a request has at most ${VALUE_OBJECT_KEYS_MAX} keys`,
       });
-    const key = readName(body, nameAt, nameEnd);
+    const key = readName(body, nameAt, nameEnd, puts.length + 1);
     if (valueEnd - valueAt > VALUE_BYTES_MAX)
-      throw new HoldfastError('HF_VALUE_TOO_LARGE', { detail: nameRow(key) });
+      throw new HoldfastError('HF_VALUE_TOO_LARGE', { detail: `${nameRow(key)} has ${valueEnd - valueAt} bytes, and the limit is ${VALUE_BYTES_MAX}` });
     const value = body.subarray(valueAt, valueEnd);
     puts.push(
       checkedStep({ kind: OpKind.put, key, value, contentType: JSON_TYPE, ttlMs, omitsResult: true }, true),
@@ -69,14 +70,18 @@ export function nameRow(key: Uint8Array): string {
   return describeRow(formatKey(key));
 }
 
-/** The key that `[at, end)` has as a JSON string. */
-function readName(body: Uint8Array, at: number, end: number): Uint8Array {
+/** The key that `[at, end)` has as a JSON string. @param position among the keys of the body, from 1 */
+function readName(body: Uint8Array, at: number, end: number, position: number): Uint8Array {
   const key =
     skipPlain(body, at + 1, end) === end - 1
       ? body.subarray(at + 1, end - 1)
       : encodeUtf8(JSON.parse(decodeUtf8(body.subarray(at, end)) ?? '') as string);
-  if (key === undefined || key.length === 0) throw new HoldfastError('HF_KEY_INVALID');
-  if (key.length > KEY_BYTES_MAX) throw new HoldfastError('HF_KEY_TOO_LARGE');
+  const refuse = (code: ErrorCode, fault: string): HoldfastError =>
+    new HoldfastError(code, { detail: `key ${position} of the body ${fault}` });
+  if (key === undefined) throw refuse('HF_KEY_INVALID', 'is not valid Unicode');
+  if (key.length === 0) throw refuse('HF_KEY_INVALID', 'is empty');
+  if (key.length > KEY_BYTES_MAX)
+    throw refuse('HF_KEY_TOO_LARGE', `has ${key.length} bytes, and the limit is ${KEY_BYTES_MAX}`);
   return key;
 }
 

@@ -160,7 +160,7 @@ export class ListingController {
     const endsAtMs = performance.now() + waitMs;
     const exchange = getRequestContext(request);
     let deleted = 0;
-    let replayed = false;
+    let [hasReplayed, hasDeleted] = [false, false];
     let revision = 0;
     let servedLevel: Consistency = Consistency.strong;
     let keyspaceId = position?.keyspaceId ?? readKeyspaceId(headers['holdfast-keyspace-id']);
@@ -200,7 +200,8 @@ export class ListingController {
       keyspaceId = result.keyspaceId ?? keyspaceId;
       deleted += result.count;
       exchange.spendOperations(result.count);
-      replayed ||= result.replayed;
+      hasReplayed ||= result.replayed;
+      hasDeleted ||= !result.replayed && result.count > 0;
       revision = Math.max(revision, result.revision);
       servedLevel = weakerConsistency(servedLevel, result.servedLevel);
       from = result.resumeKey === undefined ? undefined : copyBytes(result.resumeKey);
@@ -210,7 +211,8 @@ export class ListingController {
       ? WRITTEN_TEXT
       : servedText(level.consistency, { servedLevel, stalenessMs: 0, role: 'follower' });
     reply.header('holdfast-consistency', served).header('holdfast-revision', String(revision));
-    if (replayed) reply.header('idempotent-replayed', 'true');
+    // A repetition that continues an unfinished deletion is no replay.
+    if (hasReplayed && !hasDeleted) reply.header('idempotent-replayed', 'true');
     void reply
       .header('content-type', 'application/json')
       .send(JSON.stringify({ deleted, ...continuation() }));

@@ -1,7 +1,7 @@
 import { markAdministrative, RequireToken } from '@holdfast/access';
 import type { StatementPage } from '@holdfast/client';
 import { Endpoint, toHoldfastError, toProblem, Resource } from '@holdfast/http';
-import { header, ref, REQUEST_ID, success } from '@holdfast/http/openapi';
+import { header, parameter, ref, REQUEST_ID, success } from '@holdfast/http/openapi';
 import { HoldfastError } from '@holdfast/wire';
 import { Controller, HttpCode, Inject, Post, Req, Res } from '@nestjs/common';
 import type { FastifyReply, FastifyRequest } from 'fastify';
@@ -25,6 +25,13 @@ import {
   type StatementBody,
 } from './statement-execution.ts';
 
+const READ_AHEAD = parameter(
+  'header',
+  'Holdfast-Read-Ahead',
+  'For a batch of a change that directly follows the one before. Each batch then finds its rows while the one before commits, and can miss a row that begins to match after that.',
+  { type: 'string', enum: ['true'] },
+);
+
 /** Runs one statement and returns its rows as a page or as lines. */
 @Controller('v1/query')
 @Resource({ tag: 'Queries', schemas: STATEMENT_SCHEMAS })
@@ -39,7 +46,7 @@ export class StatementController {
     summary: 'Run a statement',
     description:
       'A subset of SQL over JSON values. Rows are an object each; with `Accept: application/x-ndjson` they come as lines, all of them, and `{"end": …}` behind the last. INSERT, UPDATE and DELETE change all their rows or none, and with an `Idempotency-Key` only once. If a row fails, the problem document has `changes`. `Holdfast-Fence` is for CREATE INDEX and DROP INDEX only.',
-    parameters: [DEADLINE, FENCE, REQUEST_ID, ...IDEMPOTENCY, ...READ_LEVEL],
+    parameters: [DEADLINE, FENCE, READ_AHEAD, REQUEST_ID, ...IDEMPOTENCY, ...READ_LEVEL],
     responses: {
       ...WRITE_PROBLEMS,
       200: success('A page of rows.', ref('QueryResult'), {
@@ -92,7 +99,7 @@ async function stream(
       if (page.rows.length > 0) await lines.write(formatLines(page));
       if (page.cursor === undefined || statement.hasOnePage) break;
       exchange.throwIfEnded();
-      page = await statement.fetchPage(page);
+      page = await statement.fetchPage(page.cursor);
       warnings ??= page.warnings;
     }
     lines.end(statement.formatEnd(count, { ...page, warnings }));

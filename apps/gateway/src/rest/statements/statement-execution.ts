@@ -15,7 +15,7 @@ import { getRequestContext, type RequestContext } from '../../core/exchange/requ
 import { readIdempotency } from '../../core/idempotency.ts';
 import { awaitBudget } from '../listing/await-budget.ts';
 import { NDJSON, prefersLines } from '../listing/prefers-lines.ts';
-import { readDeadline, readLevel, type ReadQuery } from '../../core/request-options.ts';
+import { isTrue, readDeadline, readLevel, type ReadQuery } from '../../core/request-options.ts';
 import { SealedReads } from '../transactions/sealed-reads.ts';
 import { TRANSACTION_BODY_BYTES_MAX } from '../transactions/validate-transaction.ts';
 import { RAW_MEMBERS } from '../values/json-value.ts';
@@ -127,17 +127,14 @@ export class StatementExecution {
   }
 
   /**
-   * @param previous the previous page of the same response
+   * @param cursor that of the previous page of the same response
    * @returns its `changes` include those of the earlier pages
    * @throws HoldfastError, also if a row of a change fails outside of a transaction
    */
-  async fetchPage(previous?: StatementPage): Promise<StatementPage> {
-    const { cursor, nextBatch } = previous ?? {};
+  async fetchPage(cursor?: string): Promise<StatementPage> {
     const { runner, wanted } = this.#parts;
     this.#cursor = cursor ?? wanted.cursor;
-    const page = await runner.page(
-      cursor === undefined ? wanted : { ...wanted, cursor, nextBatch, isStreamed: true },
-    );
+    const page = await runner.page(cursor === undefined ? wanted : { ...wanted, cursor, isStreamed: true, readsAhead: true });
     const { rows, changes, transaction } = page;
     // The commit of a transaction pays for its writes.
     const changed = transaction === undefined ? (changes?.changed ?? 0) : 0;
@@ -222,6 +219,7 @@ function toRequest(body: StatementBody, request: ApiRequest): StatementRequest {
     ...toStatementRequest(body),
     ...level,
     deadlineMs: readDeadline(request),
+    readsAhead: isTrue(headers['holdfast-read-ahead'], 'Holdfast-Read-Ahead'),
     ...readIdempotency(request),
     tenant: caller.tenant,
   };

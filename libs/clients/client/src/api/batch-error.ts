@@ -17,7 +17,7 @@ export class BatchError extends HoldfastError {
     const uncertain = failures.filter(({ outcome }) => outcome !== 'not_applied').length;
     const caveat = uncertain === 0 ? '' : `, of which ${uncertain} may have been applied`;
     super(first?.code ?? 'HF_INTERNAL', {
-      detail: `${failures.length} of ${results.length} entries failed${caveat}; first: ${first?.message ?? 'none'}`,
+      detail: `${failures.length} of ${results.length} entries failed${caveat}; the first has the index ${results.indexOf(first)}: ${first?.message ?? 'none'}`,
       outcome: combineOutcomes(results, wrote),
       cause: first,
     });

@@ -58,6 +58,7 @@ export class RestStatements implements StatementRunner {
     const headers = {
       ...(isWrite && idempotencyHeaders({ idempotencyKey, idempotencyScope })),
       ...(given.repeatedSince !== undefined && { 'holdfast-repeated-since': String(given.repeatedSince) }),
+      ...(given.readsAhead === true && isWrite && { 'holdfast-read-ahead': 'true' }),
       ...fenceHeaders(given.fence),
       'content-type': 'application/json',
       accept: 'application/x-ndjson',

@@ -9,7 +9,7 @@ import type { RowsPlan } from '../plan/select-plan.ts';
 import { planHolderQueries } from './holder-search.ts';
 import type { InsertedPart } from './insert-source.ts';
 import { KeyspaceReader, remainingMs, type RequestScope } from './keyspace-reader.ts';
-import { countChars, isSmall, NextBatch } from './next-batch.ts';
+import { countChars, isSmall } from './next-batches.ts';
 import { isLateError, type SelectPage } from './result-page.ts';
 import type { ResultPosition } from './statement-cursor.ts';
 import { STATEMENT_ROWS_MAX } from './statement.ts';
@@ -40,8 +40,6 @@ export interface Selection {
   readonly orders: readonly Uint8Array[];
   /** The last key that a batch covers. Undefined when the statement has no rows after these. */
   readonly through?: Uint8Array | undefined;
-  /** It is from before the commit of the previous batch. */
-  readonly isEarly?: boolean;
 }
 
 /** Finds the rows of one change. Its methods throw `HoldfastError`, which can be an {@link ExcessError}. */
@@ -49,8 +47,8 @@ export class ChangeSearch {
   readonly #scope: RequestScope;
   readonly #reader: KeyspaceReader;
   readonly #advice: string;
-  /** The first batch that this request has found begins to read its successor. It never rejects. */
-  nextBatch: Promise<NextBatch | undefined> | undefined;
+  /** With `readsAhead`, the first batch that is found begins to read its successor. Undefined after a failure. */
+  nextBatch: Promise<{ readonly after: Uint8Array; readonly page: SelectPage } | undefined> | undefined;
 
   /** @param advice what works if the statement is too much for one transaction */
   constructor(scope: RequestScope, reader: KeyspaceReader, advice: string) {
@@ -139,27 +137,28 @@ export class ChangeSearch {
   /**
    * The next rows after a key. Batches proceed in key order, also through an index, and no statement changes a key. So each batch can
    * read the latest state without meeting a row that an earlier one has changed.
+   *
+   * @param early these rows, if they have been read ahead
    */
   async findBatch(
     planned: PlannedStatement,
     after: Uint8Array | undefined,
     rowsMax: number,
+    early: SelectPage | undefined,
   ): Promise<Selection> {
-    const { isStreamed = false, nextBatch } = this.#scope.request;
-    const early = nextBatch?.take(after);
     const page = early ?? (await this.#searchBatch(planned, after, rowsMax));
     const { revision, rows, orders, position } = page;
     const hasMore = rows.length > rowsMax;
     const through = hasMore ? orders[rowsMax - 1] : position?.after;
-    if (isStreamed && hasMore && through !== undefined && isSmall(page)) {
+    if (this.#scope.request.readsAhead === true && hasMore && through !== undefined && isSmall(page)) {
       // After a failure, the next request reads for itself, and reports the error.
       this.nextBatch ??= this.#searchBatch(planned, through, rowsMax).then(
-        (next) => new NextBatch(through, next),
+        (next) => ({ after: through, page: next }),
         () => undefined,
       );
     }
     const parts = [{ planned, rows: await this.#read(planned, rows.slice(0, rowsMax), 0) }];
-    return { revision, parts, orders, through, isEarly: early !== undefined };
+    return { revision, parts, orders, through };
   }
 
   #searchBatch(
@@ -188,7 +187,7 @@ export class ChangeSearch {
   ): Promise<readonly FoundRow[]> {
     const chars = earlierChars + countChars(results);
     if (chars > SELECTED_CHARS_MAX)
-      throw new ExcessError(`its rows have more than ${SELECTED_CHARS_MAX} characters`, this.#advice);
+      throw new ExcessError(`its rows, together with their new values, have more than ${SELECTED_CHARS_MAX} characters`, this.#advice);
     this.#scope.memory.resize(this, UPDATE_COPIES * chars, SMALL_UPDATE_BYTES);
     return readFoundRows(planned, results, this.#scope.pacing);
   }

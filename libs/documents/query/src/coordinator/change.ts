@@ -37,7 +37,7 @@ import { buildKeyWrite, takesKeyPlan } from './key-write.ts';
 import { checkDeadline, explainPlan, KeyspaceReader, type RequestScope } from './keyspace-reader.ts';
 import { changeNamedRows } from './named-change.ts';
 import { bindPinned, planPrepared, type PreparedStatement } from './prepared-statement.ts';
-import { encodeStatementCursor, type StatementCursor } from './statement-cursor.ts';
+import { encodeStatementCursor, type StatementCursor, stringifyWithBytes } from './statement-cursor.ts';
 import type { StatementPage, StatementRequest } from './statement.ts';
 import type { TransactionView } from './transaction-view.ts';
 import { toTransaction } from './write-operation.ts';
@@ -158,11 +158,19 @@ export class Change {
       if (transaction !== undefined) return await this.#buffer(transaction);
       if (committer === undefined) throw badRequest('this change must be part of a transaction');
       const page = await committer.commit(this);
-      const nextBatch = await this.#search.nextBatch;
-      return nextBatch === undefined ? page : { ...page, nextBatch };
+      const next = await this.#search.nextBatch;
+      if (next !== undefined && page.cursor !== undefined)
+        this.#scope.nextBatches.put(this.#nameBatch(next.after), next.page);
+      return page;
     } finally {
       this.#search.release();
     }
+  }
+
+  /** The time in `pinned` tells executions of one statement apart. */
+  #nameBatch(after: Uint8Array | undefined): string {
+    const { pinned } = this.#prepared;
+    return stringifyWithBytes([this.request.tenant, this.computeDigest(), this.#reader.id, pinned, after]);
   }
 
   #checkRequest(): void {
@@ -215,12 +223,16 @@ export class Change {
     if (schemaError !== undefined) throw schemaError;
     const planned = this.#planned;
     if (planned.insertion?.handlesValues === true) await this.#findArbiters(false);
+    const early =
+      this.request.readsAhead === true && batchRows !== undefined
+        ? this.#scope.nextBatches.take(this.#nameBatch(this.#after))
+        : undefined;
     const selection = await (batchRows === undefined
       ? this.#findAll()
-      : this.#search.findBatch(planned, this.#after, batchRows));
+      : this.#search.findBatch(planned, this.#after, batchRows, early));
     const { writes, failures } = await this.#build(selection);
     // A result without a commit has the revision of its read, which must not be before that of an earlier batch.
-    if (selection.isEarly === true && (failures.length > 0 || writes.length === 0))
+    if (early !== undefined && (failures.length > 0 || writes.length === 0))
       return this.evaluate(isInRanges, batchRows);
     const { revision, orders } = selection;
     const fail = (failed: readonly RowFailure[]): SavedResult => ({
@@ -385,5 +397,7 @@ function advise({ mustBeAtomic, insertion, returning, plan }: PlannedStatement):
   if (mustBeAtomic !== true)
     return `set atomic to false (--no-atomic) to change the rows in batches, run it as a job, or ${FEWER_ROWS}`;
   const isDivisible = insertion?.hasSource === true && returning === undefined && plan.limit === undefined;
-  return isDivisible ? `run it as a job or in a migration, or ${FEWER_ROWS}` : FEWER_ROWS;
+  if (isDivisible) return `run it as a job or in a migration, or ${FEWER_ROWS}`;
+  if (insertion !== undefined) return FEWER_ROWS;
+  return `${FEWER_ROWS} with LIMIT, or set atomic to false (--no-atomic) without LIMIT and RETURNING`;
 }

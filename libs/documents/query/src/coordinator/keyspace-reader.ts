@@ -22,6 +22,7 @@ import { explainGlobalIndex, explainGlobalPlan, type PlanStep } from '../plan/ex
 import type { SelectPlan } from '../plan/select-plan.ts';
 import type { Candidates, GlobalLookup } from './global-lookup.ts';
 import type { Pause } from './group-checkpoint.ts';
+import type { NextBatches } from './next-batches.ts';
 import { type ReadMeter, REQUEST_READS } from './read-meter.ts';
 import type { PageResources, SelectPage } from './result-page.ts';
 import { type ReadAt, SelectRun, spanOfResult } from './select-page.ts';
@@ -38,6 +39,7 @@ export interface RequestScope {
   readonly pacing: Pacing;
   readonly reads: ReadMeter;
   readonly memory: GroupMemory;
+  readonly nextBatches: NextBatches;
   /** `general` turns off prepared statements and key plans, so that tests can compare their results. */
   readonly plans: 'best' | 'general';
   readonly schemas?: SchemaCatalog | undefined;

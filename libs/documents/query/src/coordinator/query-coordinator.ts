@@ -19,6 +19,7 @@ import {
   readResultPage,
   type RequestScope,
 } from './keyspace-reader.ts';
+import { NextBatches } from './next-batches.ts';
 import {
   bindCurrent,
   bindPinned,
@@ -68,6 +69,7 @@ export class QueryCoordinator implements StatementRunner {
   readonly #uniqueIndexes: RequestScope['uniqueIndexes'];
   readonly #lookup: GlobalLookup | undefined;
   readonly #runs: SortedRuns;
+  readonly #nextBatches: NextBatches;
   readonly #committer: ChangeCommitter | undefined;
   readonly #plans: RequestScope['plans'];
   readonly #cache = new PlanCache();
@@ -83,6 +85,7 @@ export class QueryCoordinator implements StatementRunner {
     this.#uniqueIndexes = uniqueIndexes;
     this.#lookup = indexes && new GlobalLookup(transport, indexes);
     this.#runs = new SortedRuns(clock);
+    this.#nextBatches = new NextBatches(clock);
     this.#transport = transport;
     this.#clock = clock;
     this.#pacer = Pacer.on(clock);
@@ -135,6 +138,7 @@ export class QueryCoordinator implements StatementRunner {
       pacing,
       reads,
       memory: this.#memory,
+      nextBatches: this.#nextBatches,
       schemas: this.#schemas,
       uniqueIndexes: this.#uniqueIndexes,
       // Neither has checks for what it reads.

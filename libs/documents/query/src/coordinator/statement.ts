@@ -11,7 +11,6 @@ import type { Consistency } from '@holdfast/wire';
 import type { Parameters } from '../bind/bindings.ts';
 import type { ResultColumn } from '../bind/result-columns.ts';
 import type { StatementKind } from '../change/plan-statement.ts';
-import type { NextBatch } from './next-batch.ts';
 import type { PlanStep } from '../plan/explain.ts';
 import type { PendingWrites } from '../change/pending-writes.ts';
 
@@ -24,13 +23,13 @@ export interface StatementRequest extends Parameters {
    * and still have a cursor. A change takes it only for its batches, which have at most 500.
    */
   readonly rowsMax?: number | undefined;
-  /**
-   * For callers that ask for the next page immediately. Without `rowsMax`, a page of a SELECT has up to 50,000 rows. A batch of a change
-   * reads the rows of the next one while it commits.
-   */
+  /** For callers that pass on rows immediately: without `rowsMax`, a page of a SELECT has up to 50,000 rows. */
   readonly isStreamed?: boolean | undefined;
-  /** That of the previous page. @internal */
-  readonly nextBatch?: NextBatch | undefined;
+  /**
+   * For a batch of a change that directly follows the one before: its rows can have been read while that one was committed, and it reads
+   * those of the next one. @internal
+   */
+  readonly readsAhead?: boolean | undefined;
   /**
    * False: an UPDATE or DELETE runs in batches, one for each request. By default, it is one transaction, and is refused if its rows
    * do not fit.
@@ -202,8 +201,6 @@ export interface StatementPage {
   readonly reads?: number | undefined;
   /** For a request with `transaction`. */
   readonly transaction?: TransactionEffects | undefined;
-  /** For a batch with `isStreamed`, from a runner in this process. @internal */
-  readonly nextBatch?: NextBatch | undefined;
 }
 
 /** Executes statements page by page, on the nodes or through a gateway. */

@@ -40,7 +40,7 @@ it('reads the next batch while one commits', async () => {
   };
   const aheadMs = await measure();
   const page = db.statements.page.bind(db.statements);
-  db.statements.page = (request) => page({ ...request, isStreamed: false });
+  db.statements.page = (request) => page({ ...request, readsAhead: false });
   expect(aheadMs / (await measure())).toBeLessThan(0.75);
 });
 
@@ -57,9 +57,9 @@ it.each([
     await cluster.pass(3000);
     await cluster.settle(table.setMany(Object.entries({ a: { n: 0 }, b: { n: 0 }, c: before })));
     const page = db.statements.page.bind(db.statements);
-    let revision = 0;
+    let [pages, revision] = [0, 0];
     db.statements.page = async (request) => {
-      if (request.nextBatch !== undefined)
+      if (++pages === 3)
         ({ revision } = await (after === undefined ? table.delete('c') : table.set('c', after)));
       return page(request);
     };
@@ -72,6 +72,20 @@ it.each([
     expect(stored).toEqual([1, 1, ...expected].map((n) => ({ n })));
   },
 );
+
+it('sees the rows that were written before a failed change is continued', async () => {
+  const cluster = new SimulatedCluster({ nodes: 1 }).startAll();
+  const db = cluster.connect(0);
+  const table = db.keyspace('default');
+  await cluster.pass(3000);
+  await cluster.settle(table.setMany(Object.entries({ a: { n: 0 }, b: { n: 'text' }, d: { n: 0 } })));
+  const update = (cursor?: string) =>
+    db.query('UPDATE "default" SET n = n + 1 WHERE TRUE', [], { pageSize: 1, atomic: false, cursor }).all();
+  const { cursor } = await cluster.settle(update().catch((error) => error));
+  await cluster.settle(table.setMany(Object.entries({ b: { n: 0 }, c: { n: 0 } })));
+  await cluster.settle(update(cursor));
+  expect(await cluster.settle(db.query('SELECT SUM(n) AS n FROM "default"').all())).toEqual([{ n: 4 }]);
+});
 
 it('says how far a change had come when its keyspace was replaced', async () => {
   const cluster = new SimulatedCluster({ nodes: 1 }).startAll();

@@ -13,19 +13,18 @@ export async function changeRows(session: Session, request: RequestFor<'update s
   const statement = {
     ...toStatement(session, mutationToSql(mutation), paging),
     idempotencyKey: idempotencyKey === undefined ? undefined : utf8(idempotencyKey),
-    ...(isBatched === true && mutation.limit === undefined && { atomic: false as const, isStreamed: true }),
+    ...(isBatched === true && mutation.limit === undefined && { atomic: false as const }),
   };
   const copy = { ...statement, rowsMax: (paging?.pageSize ?? 0) + 1, deadlineMs: copyDeadlineMs };
   const copies = idempotencyKey === undefined || copyDeadlineMs === undefined ? [] : [copy];
   const total = { changed: 0, failed: 0 };
   let lostPages = 0;
-  let previous: StatementPage | undefined;
+  let cursor: string | undefined;
   let isFinished = false;
   while (!isFinished && lostPages < (idempotencyKey === undefined ? 1 : PAGE_ATTEMPTS_MAX)) {
-    const { cursor, nextBatch } = previous ?? {};
     const results = await Promise.all(
       [...copies, statement].map((one) =>
-        session.attempt(session.client.statements.page({ ...one, cursor, nextBatch }), 'HF_CONFLICT'),
+        session.attempt(session.client.statements.page({ ...one, cursor, readsAhead: cursor !== undefined }), 'HF_CONFLICT'),
       ),
     );
     const pages = results.filter((result): result is StatementPage => !(result instanceof HoldfastError));
@@ -40,8 +39,8 @@ export async function changeRows(session: Session, request: RequestFor<'update s
     if (pages.length < results.length && atomic === false) session.recorder.coverage.hit('interrupted batch');
     total.changed += changed;
     total.failed += failed;
-    previous = page;
-    isFinished = page.cursor === undefined;
+    ({ cursor } = page);
+    isFinished = cursor === undefined;
     if (!isFinished) await session.clock.sleep(paging?.pauseMs ?? 0);
   }
   // The response to a repetition has the exact count, however its earlier copies have ended.

@@ -139,6 +139,17 @@ describe.each(WAYS)('over %s', (scheme) => {
     },
   );
 
+  it('says that a change needs a new idempotency key after a row has failed', async () => {
+    const name = `failing-${scheme.slice(0, 4)}`;
+    await done('keyspace', 'create', name);
+    const rows = Array.from({ length: 502 }, (_, i) => `('k${1000 + i}', ${i === 501 ? "'text'" : 0})`);
+    await done('query', `INSERT INTO "${name}" (_key, n) VALUES ${rows.join()}`);
+    const update = `UPDATE "${name}" SET n = n + 1 WHERE TRUE`;
+    const { err } = await holdfast('query', update, '--no-atomic', '--idempotency-key', name);
+    expect(err).toContain('with a new --idempotency-key and --cursor=');
+    await done('keyspace', 'delete', name, '--yes');
+  });
+
   it('runs the examples in the help of the prompt', async () => {
     await done('keyspace', 'create', 'help_users');
     const examples = PROMPT_HELP.split('\n').filter((line) => line.endsWith(';'));

@@ -14,6 +14,7 @@ type Answer =
       readonly resume?: string;
       readonly rows?: ScanRowsBuilder;
       readonly level?: Consistency;
+      readonly replayed?: true;
     }
   | HoldfastError;
 
@@ -58,7 +59,7 @@ class Script implements KeyStore {
       context: new Uint8Array(0),
       contentType: EMPTY_BYTES,
       value: EMPTY_BYTES,
-      replayed: false,
+      replayed: answer.replayed ?? false,
       servedLevel: answer.level ?? Consistency.strong,
       stalenessMs: 0,
       role: 'leader',
@@ -290,6 +291,15 @@ describe('the removal of a part', () => {
       served.push(/served=\w+/.exec(headers['holdfast-consistency'] ?? '')?.[0]);
     }
     expect(served).toEqual(['served=strong', 'served=one']);
+  });
+
+  it.each([
+    [{ count: 5 }, undefined],
+    [{ count: 5, replayed: true }, 'true'],
+  ] as const)('is a replay only if it deletes nothing more, after %o', async (last, header) => {
+    store.answers = [{ count: 1000, resume: 'b', replayed: true }, last];
+    const { headers } = await http.delete(`${KEYS}?prefix=`).set('idempotency-key', 'k').expect(200);
+    expect(headers['idempotent-replayed']).toBe(header);
   });
 
   it('fails when nothing was deleted', async () => {

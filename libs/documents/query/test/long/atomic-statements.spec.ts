@@ -238,7 +238,7 @@ describe('UPDATE and DELETE', () => {
     while ((await within(client.indexes.describe('many', 'by_u'))).state !== 'ready') await cluster.pass(100);
     for (const [text, advice] of [
       ['DELETE FROM many WHERE TRUE', 'set atomic to false'],
-      ['DELETE FROM many WHERE TRUE RETURNING _key', 'rows: change fewer rows'],
+      ['DELETE FROM many WHERE TRUE RETURNING _key', 'rows: change fewer rows at once with LIMIT'],
     ])
       expect(await failure(client.query(text, [], { idempotencyKey: text }).all())).toMatchObject({
         code: 'HF_QUERY_TOO_LARGE',

@@ -89,9 +89,19 @@ it.each([
   ['a cut body', '{"x":1,"y":[', 'HF_BAD_REQUEST', /not valid JSON/],
   ['bytes that are not UTF-8', Buffer.from('{"x":"\xff"}', 'latin1'), 'HF_BAD_REQUEST', /UTF-8/],
   ['an empty key', '{"x":1,"":2}', 'HF_KEY_INVALID', /key 2 of the body is empty/],
-  ['a lone surrogate in a key', '{"x":1,"\\ud800":2}', 'HF_KEY_INVALID', /key 2 of the body is not valid Unicode/],
+  [
+    'a lone surrogate in a key',
+    '{"x":1,"\\ud800":2}',
+    'HF_KEY_INVALID',
+    /key 2 of the body is not valid Unicode/,
+  ],
   ['a long key', `{"x":1,"${'é'.repeat(2049)}":2}`, 'HF_KEY_TOO_LARGE', /key 2 of the body has 4098 bytes/],
-  ['a large value', `{"x":1,"y":"${'v'.repeat(VALUE_BYTES_MAX)}"}`, 'HF_VALUE_TOO_LARGE', /"y" has \d+ bytes, and the limit is/],
+  [
+    'a large value',
+    `{"x":1,"y":"${'v'.repeat(VALUE_BYTES_MAX)}"}`,
+    'HF_VALUE_TOO_LARGE',
+    /"y" has \d+ bytes, and the limit is/,
+  ],
   [
     'too many keys',
     `{"x":1${Array.from({ length: 10_000 }, (_, i) => `,"${i}":1`).join('')}}`,

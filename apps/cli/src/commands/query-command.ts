@@ -268,13 +268,15 @@ class StatementPrinter {
     const warned = new Set<string>();
     do {
       const readsAhead = changes !== undefined;
-      const page = await source.page({ ...options, text, parameters, cursor, readsAhead }).catch((error: unknown) => {
-        // The outcome of this error is that of one page.
-        if (changes === undefined || !(error instanceof HoldfastError)) throw error;
-        this.#changes(changes);
-        if (error.outcome === 'not_applied') this.#noteCursor(cursor);
-        throw new StatementError(changes, error);
-      });
+      const page = await source
+        .page({ ...options, text, parameters, cursor, readsAhead })
+        .catch((error: unknown) => {
+          // The outcome of this error is that of one page.
+          if (changes === undefined || !(error instanceof HoldfastError)) throw error;
+          this.#changes(changes);
+          if (error.outcome === 'not_applied') this.#noteCursor(cursor);
+          throw new StatementError(changes, error);
+        });
       for (const warning of page.warnings ?? []) {
         if (!warned.has(warning)) this.#output.note(`warning: ${warning}`);
         warned.add(warning);

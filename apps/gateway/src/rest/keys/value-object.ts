@@ -51,7 +51,9 @@ export function* readValueObject(
       });
     const key = readName(body, nameAt, nameEnd, puts.length + 1);
     if (valueEnd - valueAt > VALUE_BYTES_MAX)
-      throw new HoldfastError('HF_VALUE_TOO_LARGE', { detail: `${nameRow(key)} has ${valueEnd - valueAt} bytes, and the limit is ${VALUE_BYTES_MAX}` });
+      throw new HoldfastError('HF_VALUE_TOO_LARGE', {
+        detail: `${nameRow(key)} has ${valueEnd - valueAt} bytes, and the limit is ${VALUE_BYTES_MAX}`,
+      });
     const value = body.subarray(valueAt, valueEnd);
     puts.push(
       checkedStep({ kind: OpKind.put, key, value, contentType: JSON_TYPE, ttlMs, omitsResult: true }, true),

@@ -134,7 +134,9 @@ export class StatementExecution {
   async fetchPage(cursor?: string): Promise<StatementPage> {
     const { runner, wanted } = this.#parts;
     this.#cursor = cursor ?? wanted.cursor;
-    const page = await runner.page(cursor === undefined ? wanted : { ...wanted, cursor, isStreamed: true, readsAhead: true });
+    const page = await runner.page(
+      cursor === undefined ? wanted : { ...wanted, cursor, isStreamed: true, readsAhead: true },
+    );
     const { rows, changes, transaction } = page;
     // The commit of a transaction pays for its writes.
     const changed = transaction === undefined ? (changes?.changed ?? 0) : 0;

@@ -187,7 +187,10 @@ export class ChangeSearch {
   ): Promise<readonly FoundRow[]> {
     const chars = earlierChars + countChars(results);
     if (chars > SELECTED_CHARS_MAX)
-      throw new ExcessError(`its rows, together with their new values, have more than ${SELECTED_CHARS_MAX} characters`, this.#advice);
+      throw new ExcessError(
+        `its rows, together with their new values, have more than ${SELECTED_CHARS_MAX} characters`,
+        this.#advice,
+      );
     this.#scope.memory.resize(this, UPDATE_COPIES * chars, SMALL_UPDATE_BYTES);
     return readFoundRows(planned, results, this.#scope.pacing);
   }

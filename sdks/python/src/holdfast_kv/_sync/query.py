@@ -151,13 +151,15 @@ def execute(
     options: dict[str, Any],
 ) -> Changes:
     statement = prepare_change(text, parameters) | ({} if atomic else {"atomic": False})
-    changes = Changes()
+    changes, first = Changes(), cursor
     while True:
         body = statement | present(cursor=cursor)
         request = Request("POST", "/v1/query", "recorded", dict(options), body=body)
         # A cursor names its keyspace by id, so only the first batch could reach a successor.
         request.sends_repeated_since = cursor is None
         request.is_change, request.has_cursor = _verb(text) in ("UPDATE", "DELETE"), cursor is not None
+        if cursor != first:
+            request.headers["holdfast-read-ahead"] = "true"
         if _verb(text) == "DROP":
             # If a gateway fails during it, a retry runs again, and could drop a successor of the index.
             request.kind = "unrepeatable"

@@ -243,7 +243,11 @@ export function queryOver<T>(
   const runner = createRunner(request);
   // The first page is small, for a short delay. Further pages are large, for fewer requests.
   const load: LoadPage = (previous) =>
-    runner.page(previous === undefined ? request : { ...request, cursor: previous.cursor, isStreamed: true, readsAhead: true });
+    runner.page(
+      previous === undefined
+        ? request
+        : { ...request, cursor: previous.cursor, isStreamed: true, readsAhead: true },
+    );
   return new Query(request, load, bigint, abort);
 }
 

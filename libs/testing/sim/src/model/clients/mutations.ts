@@ -24,7 +24,10 @@ export async function changeRows(session: Session, request: RequestFor<'update s
   while (!isFinished && lostPages < (idempotencyKey === undefined ? 1 : PAGE_ATTEMPTS_MAX)) {
     const results = await Promise.all(
       [...copies, statement].map((one) =>
-        session.attempt(session.client.statements.page({ ...one, cursor, readsAhead: cursor !== undefined }), 'HF_CONFLICT'),
+        session.attempt(
+          session.client.statements.page({ ...one, cursor, readsAhead: cursor !== undefined }),
+          'HF_CONFLICT',
+        ),
       ),
     );
     const pages = results.filter((result): result is StatementPage => !(result instanceof HoldfastError));

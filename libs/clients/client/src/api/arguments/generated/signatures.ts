@@ -582,7 +582,6 @@ const WatchQuery_80fe = is.object({
   tenant: is.number,
 }, 'after', 'end', 'keyspace', 'start');
 const WatchSink_0357 = is.implementing('of the type WatchSink', 'change', 'progress', 'ended');
-const NextBatch_f490 = is.implementing('of the type NextBatch', 'take');
 const KeyInterval_7c83 = is.object({
   end: is.byteArray,
   start: is.byteArray,
@@ -598,7 +597,7 @@ const TransactionState_8862 = is.object({
   readCommitted: is.boolean,
   writes: is.arrayOf(RequestedStep_78e2),
 }, 'writes');
-const StatementRequest_a35c = is.object({
+const StatementRequest_49a7 = is.object({
   atomic: is.oneOf(false),
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
   cursor: is.unicode,
@@ -611,13 +610,13 @@ const StatementRequest_a35c = is.object({
   maxStalenessMs: is.number,
   meter: WriteMeter_acf4,
   minRevision: is.number,
-  nextBatch: NextBatch_f490,
   onReads: is.callable,
   onRepeatable: is.callable,
   parameterTypes: is.arrayOf(is.oneOf("decimal", "duration", "json", "time")),
   parameters: is.arrayOf(is.unicode),
   permit: is.callable,
   permitAdmin: is.callable,
+  readsAhead: is.boolean,
   repeatedSince: is.number,
   revision: is.number,
   rowsMax: REFINED['StatementRequest.rowsMax'],
@@ -1426,7 +1425,7 @@ export const CLIENT = {
   watch: throws({ query: WatchQuery_80fe, sink: WatchSink_0357 }),
 };
 export const STATEMENTS = {
-  page: rejects({ request: StatementRequest_a35c }),
+  page: rejects({ request: StatementRequest_49a7 }),
 };
 export const COORDINATION = {
   grantLease: rejects({ ttlMs: is.number, options: is.optional(WriteOptions_e414) }),

@@ -1,9 +1,27 @@
 /** Refuses JSON that arrives without its media type. */
 import { keyText } from '@holdfast/io';
-import { type DataRequestReader, OpKind } from '@holdfast/wire';
+import {
+  type DataRequestReader,
+  isStatementStep,
+  OpKind,
+  StepKind,
+  type TransactionStep,
+} from '@holdfast/wire';
 import { isMislabelled, isSuspect, type TypedValue } from '../../base/mislabelled-json.ts';
+import { SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
 import type { RangeDescriptor } from '../../range/state/descriptor.ts';
 import type { Excess } from './keyspace-limits.ts';
+
+/** Whether a step stores a value that {@link isSuspect}. Records of the cluster, statements and results are JSON without a type. */
+export function isSuspectStep(step: TransactionStep): boolean {
+  return (
+    step.keyspace !== SYSTEM_KEYSPACE &&
+    step.isRestored !== true &&
+    step.kind !== StepKind.result &&
+    !isStatementStep(step) &&
+    isSuspect(step)
+  );
+}
 
 /** The refusal of a value that {@link isSuspect}. Without an index in its keyspace, only that of a form is refused. */
 export function refuseSuspect(put: TypedValue, isIndexed: boolean): Excess | undefined {

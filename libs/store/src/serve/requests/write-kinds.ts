@@ -12,7 +12,6 @@ import {
   LARGE_TRANSACTION_VERSION,
   NEEDS_FORMAT_7,
   OpKind,
-  StepKind,
   RESTORED_STEP_VERSION,
   allSteps,
   findRetryOf,
@@ -29,8 +28,7 @@ import {
   verifyPrograms,
 } from '@holdfast/expression';
 import { hasSettings, withSettings } from './keyspace-settings.ts';
-import { isSuspect } from '../../base/mislabelled-json.ts';
-import { refuseSuspect } from './mislabelled-puts.ts';
+import { isSuspectStep, refuseSuspect } from './mislabelled-puts.ts';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import type { MutationOutcome } from '../../range/state/writes/outcome.ts';
 import { conditionInLog } from '../../log/commands/protocol-numbers.ts';
@@ -239,14 +237,7 @@ function proposeTransaction(writes: WriteProposer, write: PendingWrite): void {
     const detail = 'restored rows in a transaction need a newer format: finalize the upgrade of the cluster';
     return writes.refuseByLimit(write, { code: 'HF_UNSUPPORTED', detail });
   }
-  // The records of the cluster are JSON without a type.
-  const suspects = allSteps(transaction).filter(
-    (step) =>
-      step.keyspace !== SYSTEM_KEYSPACE &&
-      step.isRestored !== true &&
-      step.kind !== StepKind.result &&
-      isSuspect(step),
-  );
+  const suspects = allSteps(transaction).filter(isSuspectStep);
   if (suspects.length === 0) {
     const propose = (): void => proposeWithSettings(writes, write, transaction);
     return isLarge ? writes.proposeAfter(writes.pause(), write, propose) : propose();

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process';
 import { closeSync, openSync } from 'node:fs';
 import { createInterface } from 'node:readline';
 import { SUPERVISED_VARIABLE } from '@holdfast/service';
-import { RUNTIME_FLAGS } from './runtime-flags.ts';
+import { chooseRuntimeFlags } from './runtime-flags.ts';
 
 /** How long a process may take to stop gracefully. */
 export const STOP_MS = 15_000;
@@ -137,12 +137,16 @@ function spawnProgram(program: Server | Command, log: 'pipe' | number): ChildPro
   const outputs = [log, log, ...(program.ipc === true ? (['ipc'] as const) : [])];
   if ('command' in program)
     return spawn(program.command, program.args, { env, stdio: ['ignore', ...outputs] });
-  return spawn(process.execPath, [...RUNTIME_FLAGS, ...(program.nodeFlags ?? []), program.entry], {
-    env: { ...env, [SUPERVISED_VARIABLE]: '1' },
-    stdio: ['pipe', ...outputs],
-    // In a group of its own, Ctrl-C reaches only the supervisor, which then stops all servers in order.
-    detached: true,
-  });
+  return spawn(
+    process.execPath,
+    [...chooseRuntimeFlags(program.entry), ...(program.nodeFlags ?? []), program.entry],
+    {
+      env: { ...env, [SUPERVISED_VARIABLE]: '1' },
+      stdio: ['pipe', ...outputs],
+      // In a group of its own, Ctrl-C reaches only the supervisor, which then stops all servers in order.
+      detached: true,
+    },
+  );
 }
 
 /** What was meant for this process must not configure its children. */

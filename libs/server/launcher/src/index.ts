@@ -25,4 +25,3 @@ export {
 } from './layout.ts';
 export { LocalCluster } from './local-cluster.ts';
 export { readRunFile } from './run-file.ts';
-export { RUNTIME_FLAGS } from './runtime-flags.ts';

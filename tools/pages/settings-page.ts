@@ -20,7 +20,7 @@ A process reads the files of certificates, tokens, the root key and the grants o
 
 A process with invalid settings lists all of them and exits. \`npm start\` has [its own variables](getting-started.md#settings-of-npm-start) and sets these for its processes.
 
-If you run a server with \`node\` yourself, pass the following heap options ([ADR 0064](adr/0064-bundles-and-packages.md)). A data node also takes \`--max-semi-space-size=16\`.
+If you run a server with \`node\` yourself, pass the following heap options ([ADR 0064](adr/0064-bundles-and-packages.md)). A data node also takes \`--max-semi-space-size=16 --no-allocation-site-pretenuring\`.
 
 \`\`\`
 node --expose-gc --initial-old-space-size=512 apps/gateway/dist/main.js

@@ -9,15 +9,17 @@ const RUNTIME_FLAGS: readonly string[] = [
   '--initial-old-space-size=512',
 ];
 
+/**
+ * A smaller young generation keeps a node within `HOLDFAST_MEMORY` while tables are loaded. The steps of a large transaction survive a
+ * collection, so with pretenuring, V8 would create those of all later transactions in the old generation. Both flags slow a gateway.
+ */
+const DATA_NODE_FLAGS: readonly string[] = ['--max-semi-space-size=16', '--no-allocation-site-pretenuring'];
 /** The entry points of a process that is only a data node. */
 const DATA_NODE = /\b(?:data-node|pod)(?:\.js|.dist.main\.js)$/;
 
-/**
- * The flags of Node.js for the server in `file`. A data node has a smaller young generation, which keeps it within `HOLDFAST_MEMORY`
- * while tables are loaded. A gateway would need a seventh more processor time with it.
- */
+/** The flags of Node.js for the server in `file`. */
 export function chooseRuntimeFlags(file: string): readonly string[] {
-  return DATA_NODE.test(file) ? [...RUNTIME_FLAGS, '--max-semi-space-size=16'] : RUNTIME_FLAGS;
+  return DATA_NODE.test(file) ? [...RUNTIME_FLAGS, ...DATA_NODE_FLAGS] : RUNTIME_FLAGS;
 }
 
 /** Replaces this process by one that runs `file` with its flags, which can only be set at a start. */

@@ -43,11 +43,11 @@ describe.each([
   const holdfast = (...args: readonly string[]): Promise<Ended> => command(args, environment());
 
   /** Stores the rows, and leaves the checkpoint of an import that was killed before it could record that. */
-  async function importPartly(keyspace: string, rows: readonly object[]): Promise<string> {
+  async function importPartly(keyspace: string, rows: readonly object[], ...more: string[]): Promise<string> {
     // A repeated key waits for the earlier rows, so they are stored when the invalid line stops the import.
     const repeated = { key: 'repeated', text: 'imported' };
     const file = createFile(keyspace, [...rows, repeated, repeated, repeated, {}]);
-    expect((await holdfast('import', file, '-k', keyspace, ...PARTLY)).err).toContain('is no row');
+    expect((await holdfast('import', file, '-k', keyspace, ...PARTLY, ...more)).err).toContain('is no row');
     rewind(file);
     return file;
   }
@@ -90,13 +90,12 @@ describe.each([
       err: '',
     });
     const rows = [{ key: 'a', text: 'imported' }];
-    expect((await holdfast('import', createFile('whole', rows), '-k', keyspace)).out).toBe('1 row written\n');
-    expect((await holdfast('import', createFile('whole', rows), '-k', keyspace)).err).toContain(
-      '--overwrite',
-    );
+    const whole = ['import', createFile('whole', rows), '-k', keyspace];
+    expect((await holdfast(...whole)).err).toContain('add --overwrite');
+    expect((await holdfast(...whole, '--overwrite')).out).toBe('1 row written\n');
     await holdfast('del', 'a', '-k', keyspace);
-    const file = await importPartly(keyspace, rows);
-    const resume = ['import', file, '-k', keyspace, ...PARTLY, '--resume'];
+    const file = await importPartly(keyspace, rows, '--overwrite');
+    const resume = ['import', file, '-k', keyspace, ...PARTLY, '--overwrite', '--resume'];
     expect((await holdfast(...resume)).err).toMatch(/leaderless.*--rewrite/);
     expect((await holdfast(...resume, '--rewrite')).err).toContain('is no row');
   });

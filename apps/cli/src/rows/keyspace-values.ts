@@ -35,14 +35,17 @@ export async function chooseOverwrite(
 ): Promise<boolean> {
   if (options.overwrite === true || options.generateKeys === true || hasConcurrentValues(keyspace))
     return true;
-  const isLeaderless = typeof keyspace?.replication === 'object';
-  if (!isLeaderless && options.allowRepeatedKeys !== true) return false;
+  // A listing shows only one replica, which can lack rows, so it cannot prove that the keyspace is empty.
+  if (typeof keyspace?.replication === 'object')
+    throw new UsageError(
+      `${options.keyspace} is leaderless, so an import replaces the rows with the same keys: add --overwrite`,
+    );
+  if (options.allowRepeatedKeys !== true) return false;
   if (options.resume === true) return true;
-  const rows = await Array.fromAsync(store.scan(options.keyspace, { limit: 1, keysOnly: true }));
-  if (rows.length === 0) return true;
-  const cause = isLeaderless ? 'into a leaderless keyspace' : 'with --allow-repeated-keys';
+  const first = store.scan(options.keyspace, { limit: 1, keysOnly: true, consistency: 'strong' });
+  if ((await Array.fromAsync(first)).length === 0) return true;
   throw new UsageError(
-    `${options.keyspace} has rows, and an import ${cause} would replace those with the same keys: add --overwrite`,
+    `${options.keyspace} has rows, and an import with --allow-repeated-keys would replace those with the same keys: add --overwrite`,
   );
 }
 

@@ -43,7 +43,7 @@ it('needs one request for the keys that fit into the smallest window', FULL_SCAL
   const keys = Array.from({ length: 60 }, (_, i) => `many/${i}`);
   await numbers.setMany(keys.map((key) => [key, 1] as const));
   expect((await numbers.getMany(keys)).every((item) => item?.value === 1)).toBe(true);
-  expect(only.requests).toEqual(['POST /v1/transactions', 'POST /v1/batch']);
+  expect(only.requests).toEqual(['POST /v1/keyspaces/default/keys', 'POST /v1/batch']);
 });
 
 it('skips an address without a gateway, also for watches and administration', async () => {

@@ -133,7 +133,7 @@ function denoRead(part: string): Uint8Array {
 /** Operations other than GET and HEAD that change neither configuration nor rights, by the reason. */
 const NOT_ADMINISTRATIVE: Readonly<Record<string, string>> = {
   'accesses data, which is audited per keyspace':
-    'putKey patchKey deleteKey incrementKey changeSet deleteKeys executeBatch executePipeline executeTransaction executeStatements acquireLock renewLock releaseLock ' +
+    'putKey putKeys patchKey deleteKey incrementKey changeSet deleteKeys executeBatch executePipeline executeTransaction executeStatements acquireLock renewLock releaseLock ' +
     'campaign renewLeadership resign enqueueMessages receiveMessages extendMessage acknowledgeMessage retryMessage redriveMessages ' +
     'discardMessages cancelMessage rescheduleMessage replaceMessage purgeQueue deleteQueue takeRateLimit resetRateLimit',
   'changes records only during a rotation, whose test checks their audit records': 'rewrapSecrets',
@@ -511,6 +511,7 @@ it('records a read for every write that returns stored data, and the keys of a l
     ['POST /v1/query', { query: 'UPDATE notes SET a = 2 WHERE a = 1 RETURNING *' }, both],
     ['POST /v1/statements', { statements: [{ query: 'UPDATE notes SET a = 1 WHERE a = 2' }] }, both],
     ['POST /v1/batch', { operations: [patch] }, ['data.write']],
+    [`POST ${base}/keys`, { b: 1 }, ['data.write']],
     ['POST /v1/batch', { operations: [{ ...patch, return: 'old' }] }, both],
     // oxlint-disable-next-line unicorn/no-thenable -- The member of the HTTP API.
     ['POST /v1/transactions', { then: [{ ...patch, return: 'new' }] }, both],

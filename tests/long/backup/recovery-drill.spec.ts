@@ -72,7 +72,7 @@ it('an application works unchanged after a weekend, a rollback, and restores int
     (await run(`holdfast backup restore backups ${options}`))
       .split('\n')
       .slice(1)
-      .filter((line) => /^[^#]/.test(line));
+      .filter((line) => /^(?!#|The restore has added)./.test(line));
   await application.start();
   await run(`holdfast webhook set mail ${receiver.url} -k shop; holdfast put session '{}' --ttl 1d`);
   await expectWorking(3);

@@ -48,7 +48,7 @@ it('starts an admin app again that has crashed, and exits when the data node has
 
 it('names the credentials that a backup to a place of the caller needs', async () => {
   await startMachine();
-  const { code, err } = await holdfast('backup', 'create', join(session.directory, 'own-backups'));
+  const { code, err } = await holdfast('backup', 'create', '--to', join(session.directory, 'own-backups'));
   expect([code === 0, err]).toEqual([false, expect.stringContaining('HOLDFAST_CLIENT_TOKEN_FILE')]);
 });
 

@@ -78,13 +78,19 @@ function readName(body: Uint8Array, at: number, end: number, position: number): 
     skipPlain(body, at + 1, end) === end - 1
       ? body.subarray(at + 1, end - 1)
       : encodeUtf8(JSON.parse(decodeUtf8(body.subarray(at, end)) ?? '') as string);
-  const refuse = (code: ErrorCode, fault: string): HoldfastError =>
-    new HoldfastError(code, { detail: `key ${position} of the body ${fault}` });
-  if (key === undefined) throw refuse('HF_KEY_INVALID', 'is not valid Unicode');
-  if (key.length === 0) throw refuse('HF_KEY_INVALID', 'is empty');
+  if (key === undefined) throw refuseKey('HF_KEY_INVALID', position, 'is not valid Unicode');
+  if (key.length === 0) throw refuseKey('HF_KEY_INVALID', position, 'is empty');
   if (key.length > KEY_BYTES_MAX)
-    throw refuse('HF_KEY_TOO_LARGE', `has ${key.length} bytes, and the limit is ${KEY_BYTES_MAX}`);
+    throw refuseKey(
+      'HF_KEY_TOO_LARGE',
+      position,
+      `has ${key.length} bytes, and the limit is ${KEY_BYTES_MAX}`,
+    );
   return key;
+}
+
+function refuseKey(code: ErrorCode, position: number, fault: string): HoldfastError {
+  return new HoldfastError(code, { detail: `key ${position} of the body ${fault}` });
 }
 
 function explainSyntax(body: Uint8Array): HoldfastError {

@@ -10,7 +10,7 @@ const RUNTIME_FLAGS: readonly string[] = [
 ];
 
 /**
- * A smaller young generation keeps a node within `HOLDFAST_MEMORY` while tables are loaded. The steps of a large transaction survive a
+ * A smaller young generation keeps a node near `HOLDFAST_MEMORY` while tables are loaded. The steps of a large transaction survive a
  * collection, so with pretenuring, V8 would create those of all later transactions in the old generation. Both flags slow a gateway.
  */
 const DATA_NODE_FLAGS: readonly string[] = ['--max-semi-space-size=16', '--no-allocation-site-pretenuring'];

@@ -48,5 +48,8 @@ it('reports that other changes were applied when their result cannot be printed'
 it('writes the plan of EXPLAIN in the requested format', async () => {
   const explain = async (...options: readonly string[]): Promise<unknown> =>
     JSON.parse((await holdfast('query', 'EXPLAIN SELECT * FROM unprinted', ...options)).out);
-  expect(await explain('--format', 'json')).toEqual([await explain('--json')]);
+  // The estimates of two plans can differ, because statistics are gathered in the background.
+  const plan = { step: 'merge', from: [{ from: [{ step: 'full scan' }] }] };
+  expect(await explain('--json')).toMatchObject(plan);
+  expect(await explain('--format', 'json')).toMatchObject([plan]);
 });

@@ -26,6 +26,9 @@ const BATCH_SEARCH_SHARE = 0.5;
 /** Rows and index entries after which a batch stops searching, once the ranges have answered. */
 const BATCH_READS_MAX = 100_000;
 
+/** A change that has more rows waits for its turn before it reads the others. */
+const UNADMITTED_ROWS_MAX = 100;
+
 /** Queries for the holders of unique values that run at the same time. */
 const CONCURRENT_QUERIES_MAX = 8;
 
@@ -62,11 +65,16 @@ export class ChangeSearch {
     this.#scope.memory.release(this);
   }
 
-  /** @param keys those that are searched; undefined = all @param arbiters see `findArbiters` */
+  /**
+   * @param keys those that are searched; undefined = all
+   * @param arbiters see `findArbiters`
+   * @param admit is awaited once, when the change turns out to be large
+   */
   async findAll(
     parts: Iterable<InsertedPart> | AsyncIterable<InsertedPart>,
     keys: readonly KeyInterval[] | undefined,
     arbiters: readonly UniqueIndex[],
+    admit?: () => Promise<void>,
   ): Promise<Selection> {
     const endsAtMs = this.#getEndMs(ATOMIC_SEARCH_SHARE);
     const rowsMax = Math.min(ATOMIC_ROWS_MAX, this.#scope.request.transaction?.changedRowsMax ?? Infinity);
@@ -74,6 +82,7 @@ export class ChangeSearch {
     const orders: Uint8Array[] = [];
     const holders = new Map<string, FoundRow>();
     let [inserted, chars, revision] = [0, 0, 0];
+    let readsUpTo = admit === undefined ? rowsMax : Math.min(rowsMax, UNADMITTED_ROWS_MAX);
     for await (const { planned, ...part } of parts) {
       const rows: FoundRow[] = [];
       let position: ResultPosition | undefined;
@@ -97,10 +106,14 @@ export class ChangeSearch {
         for (const end of ends) if (end.status === 'rejected') throw end.reason;
       }
       do {
+        if (orders.length > readsUpTo) {
+          await admit?.();
+          readsUpTo = rowsMax;
+        }
         // A change must not take a weak default from its keyspace.
         const page: SelectPage = await this.#reader
           .select({ plan: planned.plan, keys }, { consistency: Consistency.strong, endsAtMs })
-          .page(position, rowsMax + 1 - orders.length, revision);
+          .page(position, readsUpTo + 1 - orders.length, revision);
         ({ position, revision } = page);
         orders.push(...page.orders);
         if (Math.max(inserted, orders.length) > rowsMax)

@@ -216,9 +216,14 @@ export class Change {
    * Reads the latest state.
    *
    * @param isInRanges if they can, the ranges evaluate the statement again for the rows that it has found, in place of checks
+   * @param admit see {@link ChangeSearch.findAll}
    * @throws HoldfastError, which can be an `ExcessError`; QueryError, CostError
    */
-  async evaluate(isInRanges: boolean, batchRows = this.batchRows): Promise<Evaluation> {
+  async evaluate(
+    isInRanges: boolean,
+    batchRows = this.batchRows,
+    admit?: () => Promise<void>,
+  ): Promise<Evaluation> {
     const { schemaError, pinned } = this.#prepared;
     if (schemaError !== undefined) throw schemaError;
     const planned = this.#planned;
@@ -228,7 +233,7 @@ export class Change {
         ? this.#scope.nextBatches.take(this.#nameBatch(this.#after))
         : undefined;
     const selection = await (batchRows === undefined
-      ? this.#findAll()
+      ? this.#findAll(admit)
       : this.#search.findBatch(planned, this.#after, batchRows, early));
     const { writes, failures } = await this.#build(selection);
     // A result without a commit has the revision of its read, which must not be before that of an earlier batch.
@@ -347,12 +352,12 @@ export class Change {
     return { revision, rows, changes: describeChanges(writes.length, []) };
   }
 
-  #findAll(): Promise<Selection> {
+  #findAll(admit?: () => Promise<void>): Promise<Selection> {
     const { revision = 0 } = this.request;
     const parts = this.#source?.load(this.#prepared, revision) ?? [
       { planned: this.#planned, revision, chars: 0 },
     ];
-    return this.#search.findAll(parts, this.#keys, this.#arbiters);
+    return this.#search.findAll(parts, this.#keys, this.#arbiters, admit);
   }
 
   async #build({ parts, holders = [] }: Selection): Promise<Writes> {

@@ -14,7 +14,7 @@ import { BatchSize } from '../batches/batch-size.ts';
 import { type BatchAttempt, type BatchEnding, commitBatch } from '../batches/commit-batch.ts';
 import { ConflictLoop } from '../retry/conflict-loop.ts';
 import { chooseReservation, type Conflict } from '../retry/policy.ts';
-import { BatchAdmission } from './batch-admission.ts';
+import { type Admit, BatchAdmission } from './batch-admission.ts';
 import { ChangeRecord, NO_WRITES, type Recorder, withoutRecord } from './change-record.ts';
 import { RecordAccess } from './record-access.ts';
 import { generateStatementKey } from './statement-keys.ts';
@@ -70,7 +70,11 @@ export class ChangeRunner implements ChangeCommitter {
     const size = change.batchRows === undefined ? undefined : new BatchSize(change.batchRows);
     try {
       return await commitBatch(this.#loop, { getEndMs: () => change.endsAtMs }, size, (how) =>
-        this.#attempt(access, record, how, size?.keys),
+        this.#admission.run(
+          change.request.tenant,
+          () => access.leftMs,
+          (admit) => this.#attempt(access, record, how, size?.keys, admit),
+        ),
       );
     } catch (error) {
       if (error instanceof HoldfastError && !isRefusalOfRows(error)) throw error;
@@ -86,13 +90,14 @@ export class ChangeRunner implements ChangeCommitter {
     record: Recorder,
     { history, isInRanges }: BatchAttempt,
     batchRows: number | undefined,
+    admit: Admit,
   ): Promise<BatchEnding<Committed>> {
     const { change } = access;
     const { clock } = this.#transport;
     const beganMs = clock.monotonicMs();
     let evaluation: Evaluation;
     try {
-      evaluation = await change.evaluate(isInRanges, batchRows);
+      evaluation = await change.evaluate(isInRanges, batchRows, () => admit(false));
     } catch (error) {
       if (!(error instanceof ExcessError)) throw error;
       return { excess: error };
@@ -114,11 +119,10 @@ export class ChangeRunner implements ChangeCommitter {
           remedy: retryOf === undefined ? (history.attempt === 1 ? 'avoided' : undefined) : 'reserved',
           failedAt: evaluation.revision,
         };
-    const send = (): Promise<Committed | undefined> => record.commit({ ...transaction, checks }, saved);
-    const isLarge = keys > (batchRows === undefined ? BATCH_ROWS_MAX : 0);
     let result: Committed | undefined;
     try {
-      result = await (isLarge ? this.#admission.run(change.request.tenant, access.leftMs, send) : send());
+      if (keys > (batchRows === undefined ? BATCH_ROWS_MAX : 0)) await admit(true);
+      result = await record.commit({ ...transaction, checks }, saved);
     } catch (error) {
       if (!isRefusalOfRows(error) || keys === 0) throw error;
       if (error.code === 'HF_BATCH_TOO_LARGE' && (batchRows === undefined || keys > 1))

@@ -341,6 +341,47 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       });
     });
 
+    it.each([
+      ['another setting', { key_bytes_max: 99 }],
+      ['the same setting', { default_ttl_ms: 3_600_000 }],
+    ])('notices a change of %s that arrives just before its request', async (what, change) => {
+      const name = `${keyspace}-${Object.keys(change)[0]}`;
+      await api('POST', 'keyspaces', { name });
+      await tab.open(`?view=keyspaces&keyspace=${name}`);
+      await tab.press('Edit settings');
+      await tab.fill({ 'Default TTL': '2d' });
+      let overtaking: Promise<unknown> | undefined;
+      await tab.page.route(`**/keyspaces/${name}`, async (route) => {
+        await (overtaking ??= api('PATCH', `keyspaces/${name}`, change));
+        await route.continue();
+      });
+      await tab.press('Save');
+      if (what === 'the same setting') await expectInView(conflict());
+      else await tab.dialog.waitFor({ state: 'detached' });
+      expect(await api('GET', `keyspaces/${name}?settings`)).toMatchObject({
+        default_ttl_ms: 172_800_000,
+        ...change,
+      });
+    });
+
+    it('does not replace a schedule that is created just before its request', async () => {
+      const name = `${keyspace}-overtaken`;
+      const other = { kind: 'backup', cron: '0 0 29 2 *' };
+      await tab.navigate('Backups');
+      await tab.press('Create schedule');
+      await tab.fill({ Name: name });
+      await tab.page.route(`**/schedules/${name}`, async (route) => {
+        await cluster.call(cluster.adminUrl, 'PUT', `/v1/schedules/${name}`, other);
+        await route.continue();
+      });
+      await tab.press('Create', tab.dialog);
+      await conflict().getByText(other.cron).waitFor();
+      await fetch(`${cluster.adminUrl}/v1/schedules/${name}`, {
+        method: 'DELETE',
+        headers: { authorization: `Bearer ${cluster.rootKey}` },
+      });
+    });
+
     it('does not replace a feed or a schedule by creating one of the same name', async () => {
       const name = `${keyspace}-taken`;
       await api('POST', 'keyspaces', { name });
@@ -396,55 +437,53 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await tab.row('The key "imported" has another value', 'Replace rows that exist').waitFor();
     });
 
-    if (keyspace === 'laptop') {
-      it('saves with more open tabs than the browser has connections', async () => {
-        await put('tabs', { a: 1 });
-        await using context = await browser.newContext();
-        for (let i = 0; i < 8; i++) {
-          const page = await context.newPage();
-          await page.goto(
-            `${cluster.adminUrl}/?view=data&keyspace=${keyspace}&key=tabs#key=${cluster.rootKey}`,
-          );
-          await page.getByRole('button', { name: 'Edit', exact: true }).waitFor();
-        }
-        const [first] = context.pages();
-        await first.getByRole('button', { name: 'Edit', exact: true }).click();
-        await first.getByLabel('a', { exact: true }).fill('2');
-        await first.getByRole('button', { name: 'Save', exact: true }).click();
-        await stored('tabs').toEqual({ a: 2 });
-        expect(await first.locator('.connection').textContent()).toBe('Live');
-      });
+    it('saves with more open tabs than the browser has connections', async () => {
+      await put('tabs', { a: 1 });
+      await using context = await browser.newContext({ viewport: { width, height } });
+      for (let i = 0; i < 8; i++) {
+        const page = await context.newPage();
+        await page.goto(
+          `${cluster.adminUrl}/?view=data&keyspace=${keyspace}&key=tabs#key=${cluster.rootKey}`,
+        );
+        await page.getByRole('button', { name: 'Edit', exact: true }).waitFor();
+      }
+      const [first] = context.pages();
+      await first.getByRole('button', { name: 'Edit', exact: true }).click();
+      await first.getByLabel('a', { exact: true }).fill('2');
+      await first.getByRole('button', { name: 'Save', exact: true }).click();
+      await stored('tabs').toEqual({ a: 2 });
+      expect(await first.locator('.connection').textContent()).toBe('Live');
+    });
 
-      it('ends a save that gets no response', async () => {
-        await tab.page.clock.install();
-        await edit('unanswered', { a: 1 });
-        await field('a').fill('2');
-        await tab.page.route('**/keys/*', () => undefined);
-        await Promise.all([tab.page.waitForRequest((one) => one.method() === 'PUT'), tab.press('Save')]);
-        await tab.page.clock.fastForward(70_000);
-        await expectInView(alert('may have been applied'));
-      });
+    it('ends a save that gets no response', async () => {
+      await tab.page.clock.install();
+      await edit('unanswered', { a: 1 });
+      await field('a').fill('2');
+      await tab.page.route('**/keys/*', () => undefined);
+      await Promise.all([tab.page.waitForRequest((one) => one.method() === 'PUT'), tab.press('Save')]);
+      await tab.page.clock.fastForward(70_000);
+      await expectInView(alert('may have been applied'));
+    });
 
-      it('names the schema before a rollback, and afterwards its changes and the earlier keys in the heatmap', async () => {
-        const name = 'reverted';
-        await api('POST', 'keyspaces', { name });
-        await runJob('backup');
-        await tab.open('?view=heatmap&kind=writes&last=5m');
-        const label = tab.page.locator('.heat-names').getByText(`${name}/hot`);
-        await api('PUT', `keyspaces/${name}/keys/hot`, {});
-        await label.waitFor();
-        await tab.navigate('Backups');
-        await tab.page.getByRole('button', { name: 'Restore …' }).first().click();
-        await tab.dialog.getByLabel('Roll the keyspace back').check();
-        await tab.fill({ 'Keyspace in the backup': name });
-        await tab.press('Restore', tab.dialog);
-        await tab.seen('its settings, its schema and its indexes');
-        await tab.confirm(`Roll back ${name}?`, 'Roll back', name);
-        await tab.row(name, '0 added, 0 replaced, 1 removed').waitFor();
-        await tab.open('?view=heatmap&kind=writes&last=5m');
-        await label.waitFor();
-      });
-    }
+    it('names the schema before a rollback, and afterwards its changes and the earlier keys in the heatmap', async () => {
+      const name = `${keyspace}-reverted`;
+      await api('POST', 'keyspaces', { name });
+      await runJob('backup');
+      await tab.open('?view=heatmap&kind=writes&last=5m');
+      const label = tab.page.locator('.heat-names').getByText(`${name}/hot`);
+      await api('PUT', `keyspaces/${name}/keys/hot`, {});
+      await label.waitFor();
+      await tab.navigate('Backups');
+      await tab.page.getByRole('button', { name: 'Restore …' }).first().click();
+      await tab.dialog.getByLabel('Roll the keyspace back').check();
+      await tab.fill({ 'Keyspace in the backup': name });
+      await tab.press('Restore', tab.dialog);
+      await tab.seen('its settings, its schema and its indexes');
+      await tab.confirm(`Roll back ${name}?`, 'Roll back', name);
+      await tab.row(name, '0 added, 0 replaced, 1 removed').waitFor();
+      await tab.open('?view=heatmap&kind=writes&last=5m');
+      await label.waitFor();
+    });
 
     it('returns to the page of a table after a reload, and to the first one for another prefix', async () => {
       await using db = await connect(cluster.gatewayUrl, { token: cluster.rootKey });
@@ -813,12 +852,11 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await tab.expectAccessible();
     });
 
-    if (keyspace === 'phone')
-      it('does not cut off a command', async () => {
-        await edit('command', { text: 'long '.repeat(30) });
-        const command = tab.page.locator('.editor .copyable code').first();
-        expect(await command.evaluate((one) => one.scrollWidth <= one.clientWidth)).toBe(true);
-      });
+    it('does not cut off a command', async () => {
+      await edit('command', { text: 'long '.repeat(30) });
+      const command = tab.page.locator('.editor .copyable code').first();
+      expect(await command.evaluate((one) => one.scrollWidth <= one.clientWidth)).toBe(true);
+    });
 
     it('finds a refusal in the audit log by the name of its key', async () => {
       const name = `${keyspace}-refused`;
@@ -915,73 +953,72 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await tab.expectAccessible();
     });
 
-    if (keyspace === 'phone')
-      it('says why it lists no queues without a majority', async () => {
-        await api('POST', `keyspaces/${keyspace}/queues/measured:enqueue`, { messages: [{ body: 1 }] });
-        await tab.navigate('Queues');
-        await tab.row('measured').waitFor();
-        const stopped = cluster.nodes.slice(1);
-        for (const node of stopped) cluster.signal(node, 'SIGSTOP');
+    it('says why it lists no queues without a majority', async () => {
+      await api('POST', `keyspaces/${keyspace}/queues/measured:enqueue`, { messages: [{ body: 1 }] });
+      await tab.navigate('Queues');
+      await tab.row('measured').waitFor();
+      const stopped = cluster.nodes.slice(1);
+      for (const node of stopped) cluster.signal(node, 'SIGSTOP');
+      try {
+        await expectInView(alert('the queues cannot be measured'));
+      } finally {
+        for (const node of stopped) cluster.signal(node, 'SIGCONT');
+      }
+      await tab.row('measured').waitFor();
+    });
+
+    it(
+      'without a majority, shows leaderless rows, counts no refusals as traffic, and says what is missing',
+      async () => {
+        const name = `${keyspace}-outage`;
+        const row = `keyspaces/${name}/keys/k`;
+        await api('POST', 'keyspaces', { name, replication: { mode: 'leaderless' } });
+        await api('PUT', row, { a: 1 });
+        await api('POST', `keyspaces/${keyspace}/queues/before:enqueue`, { messages: [{ body: 1 }] });
+        await tab.open('?view=heatmap&kind=writes&last=5m');
+        const queue = tab.page.locator('.heat-names').getByText(`${keyspace}: queue`).first();
+        await queue.waitFor();
+        const grants = [{ role: 'read', keyspace: name }];
+        const { key } = await api<{ key: string }>('POST', 'api-keys', { tenant: 'shop', grants });
+        const headers = { authorization: `Bearer ${key}` };
+        await eventually(async () =>
+          (await fetch(`${cluster.adminUrl}/v1/dashboard/keyspaces`, { headers })).json(),
+        ).toMatchObject([{ name }]);
+        const killed = cluster.nodes.slice(1);
+        for (const node of killed) await cluster.end(node, 'SIGKILL');
         try {
-          await expectInView(alert('the queues cannot be measured'));
-        } finally {
-          for (const node of stopped) cluster.signal(node, 'SIGCONT');
-        }
-        await tab.row('measured').waitFor();
-      });
+          await tab.open(`?view=data&keyspace=${name}&key=k`);
+          await tab.press('Edit');
+          await field('a').fill('2');
+          await tab.overwrite();
+          // The admin app needs the majority to tell a request from its copy.
+          await expectInView(alert('No majority of the nodes is available'));
+          expect(await api('GET', row)).toEqual({ a: 1 });
+          agrees = true;
 
-    if (keyspace === 'phone')
-      it(
-        'without a majority, shows leaderless rows, counts no refusals as traffic, and says what is missing',
-        async () => {
-          const row = 'keyspaces/outage/keys/k';
-          await api('POST', 'keyspaces', { name: 'outage', replication: { mode: 'leaderless' } });
-          await api('PUT', row, { a: 1 });
-          await api('POST', `keyspaces/${keyspace}/queues/before:enqueue`, { messages: [{ body: 1 }] });
+          await tab.open('?view=backups');
+          await alert('No majority of the nodes is available').first().waitFor();
+          expect(await tab.page.getByText('Deadline had passed').count()).toBe(0);
+
           await tab.open('?view=heatmap&kind=writes&last=5m');
-          const queue = tab.page.locator('.heat-names').getByText(`${keyspace}: queue`).first();
           await queue.waitFor();
-          const grants = [{ role: 'read', keyspace: 'outage' }];
-          const { key } = await api<{ key: string }>('POST', 'api-keys', { tenant: 'shop', grants });
-          const headers = { authorization: `Bearer ${key}` };
-          await eventually(async () =>
-            (await fetch(`${cluster.adminUrl}/v1/dashboard/keyspaces`, { headers })).json(),
-          ).toMatchObject([{ name: 'outage' }]);
-          const killed = cluster.nodes.slice(1);
-          for (const node of killed) await cluster.end(node, 'SIGKILL');
-          try {
-            await tab.open('?view=data&keyspace=outage&key=k');
-            await tab.press('Edit');
-            await field('a').fill('2');
-            await tab.overwrite();
-            // The admin app needs the majority to tell a request from its copy.
-            await expectInView(alert('No majority of the nodes is available'));
-            expect(await api('GET', row)).toEqual({ a: 1 });
-            agrees = true;
 
-            await tab.open('?view=backups');
-            await alert('No majority of the nodes is available').first().waitFor();
-            expect(await tab.page.getByText('Deadline had passed').count()).toBe(0);
-
-            await tab.open('?view=heatmap&kind=writes&last=5m');
-            await queue.waitFor();
-
-            await tab.navigate('Overview');
-            const writes = tab.page.locator('.figures > div').filter({ hasText: 'Writes/s' }).locator('dd');
-            await writes.getByText(/^0$/).waitFor();
-            const nodeUrl = `http://${cluster.metricsTargets.node[0]}`;
-            const readServed = async () => {
-              const { writes: all, ranges } = await (await fetch(`${nodeUrl}/activity`)).json();
-              return [all.buckets, ranges.map((range) => range.writes)];
-            };
-            const before = await readServed();
-            await expect(put('refused', {})).rejects.toThrow('leader');
-            expect(await readServed()).toEqual(before);
-          } finally {
-            await cluster.restart(...killed);
-          }
-        },
-        4 * WAIT_MS_MAX,
-      );
+          await tab.navigate('Overview');
+          const writes = tab.page.locator('.figures > div').filter({ hasText: 'Writes/s' }).locator('dd');
+          await writes.getByText(/^0$/).waitFor();
+          const nodeUrl = `http://${cluster.metricsTargets.node[0]}`;
+          const readServed = async () => {
+            const { writes: all, ranges } = await (await fetch(`${nodeUrl}/activity`)).json();
+            return [all.buckets, ranges.map((range) => range.writes)];
+          };
+          const before = await readServed();
+          await expect(put('refused', {})).rejects.toThrow('leader');
+          expect(await readServed()).toEqual(before);
+        } finally {
+          await cluster.restart(...killed);
+        }
+      },
+      4 * WAIT_MS_MAX,
+    );
   });
 });

@@ -16,7 +16,7 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
   'does not change or return data':
     /^(getHealth|getReadiness|getMetrics|getUsage|listSlowQueries|getCluster|getGateway)\b| X-Request-Id$/,
   'access control, which has tests of its own':
-    /^(createApiKey|listApiKeys|getApiKey|rotateApiKey|revokeApiKey|createToken)\b|^watchKeys access_token$/,
+    /^(createApiKey|listApiKeys|getApiKey|rotateApiKey|revokeApiKey|resumeApiKeys|createToken)\b|^watchKeys access_token$/,
   'webhooks, whose requests leave the cluster, and which have a simulation of their own':
     /^(\w+Webhooks?|rotateWebhookSecret)\b/,
   'stored secrets, which have tests of their own': /^(\w+DynamoDbCredentials?|rewrapSecrets)\b/,

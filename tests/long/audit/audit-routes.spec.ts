@@ -136,6 +136,7 @@ const NOT_ADMINISTRATIVE: Readonly<Record<string, string>> = {
     'putKey putKeys patchKey deleteKey incrementKey changeSet deleteKeys executeBatch executePipeline executeTransaction executeStatements acquireLock renewLock releaseLock ' +
     'campaign renewLeadership resign enqueueMessages receiveMessages extendMessage acknowledgeMessage retryMessage redriveMessages ' +
     'discardMessages cancelMessage rescheduleMessage replaceMessage purgeQueue deleteQueue takeRateLimit resetRateLimit',
+  'changes a record only after a recovery, whose test checks its audit record': 'resumeApiKeys',
   'changes records only during a rotation, whose test checks their audit records': 'rewrapSecrets',
   'exists only in test servers, and has a test of its own': 'resetCluster',
   'leases belong to the data of applications': 'grantLease revokeLease renewLease',

@@ -613,6 +613,7 @@ const SURFACES: Readonly<Record<string, Surface>> = {
       listKeys: [call()],
       rotateKey: [name, call({ overlapSeconds: amount })],
       revokeKey: [name, call()],
+      resumeKeys: [call()],
       usage: [options({ tenant: name, from: name }), call()],
       issueDynamoDbCredential: [options({ name }), call()],
       listDynamoDbCredentials: [call()],

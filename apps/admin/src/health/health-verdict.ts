@@ -43,6 +43,7 @@ export function judgeHealth(seen: ClusterPicture): Verdict {
     ...membersFindings(picture),
     ...lostFindings(lost),
     ...recoveringFindings(picture.reports),
+    ...(picture.reports.some((report) => report.areCredentialsSuspended) ? [SUSPENDED_CREDENTIALS] : []),
     ...leaderFindings(ranges),
     ...picture.reports.flatMap((report) => [...reportFindings(report, picture.atMs)]),
     ...faultFindings(faults),
@@ -130,6 +131,15 @@ function lostFindings(lost: readonly NodeFigures[]): readonly Finding[] {
     },
   ];
 }
+
+const SUSPENDED_CREDENTIALS: Finding = {
+  kind: 'credentials-suspended',
+  level: 'critical',
+  title: 'API keys are suspended since a recovery',
+  effect: 'Requests with API keys, temporary tokens, sessions and DynamoDB credentials fail.',
+  advice: 'Repeat the revocations and rotations that the recovery has lost, and then resume the keys.',
+  command: 'holdfast api-key resume',
+};
 
 function recoveringFindings(reports: readonly NodeReport[]): readonly Finding[] {
   const count = Math.max(0, ...reports.map(({ recoveringKeyspaces = 0 }) => recoveringKeyspaces));

@@ -77,7 +77,7 @@ export class ScheduledJobs {
   }
 
   /** Creates or replaces a schedule. @throws HoldfastError like `Jobs.start` and {@link findOwner} */
-  async put(caller: Caller, name: string, request: NewJobSchedule): Promise<JobSchedule> {
+  async put(caller: Caller, name: string, request: NewJobSchedule, ifVersion?: number): Promise<JobSchedule> {
     const { jobs, schedules, owners } = this.#parts;
     const { kind, parameters: given, cron, timeZone, ownerKey } = request;
     jobs.permitted(caller, kind, given);
@@ -91,7 +91,7 @@ export class ScheduledJobs {
     const schedule = await schedules.put(
       name,
       { cron, timeZone, body: JSON.stringify({ kind, parameters }) },
-      key.owner,
+      { owner: key.owner, ifVersion },
     );
     this.#task.wake();
     return this.#describe(schedule);

@@ -98,6 +98,15 @@ export function addAccessCommands(program: Command, output: Output): void {
       else output.line([`${revoked.id} ${revoked.state}`, ...listOwned(revoked)].join('\n'));
     });
 
+  connectionOptions(keys.command('resume'))
+    .description('accept the keys and other stored credentials again, which `cluster recover` has suspended')
+    .action(async (options: ConnectionOptions) => {
+      await using gateway = await openGateway(options);
+      const resumed = await gateway.access.resumeKeys();
+      if (options.json === true) output.json({ resumed });
+      else output.line(resumed ? 'resumed' : 'not suspended');
+    });
+
   connectionOptions(program.command('usage'))
     .description('what a tenant has used, by day')
     .option('--tenant <tenant>', 'another tenant than the own one (administrators)')

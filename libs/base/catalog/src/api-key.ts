@@ -3,7 +3,10 @@
 /** The system record of an API key is under this prefix, followed by its id. */
 export const API_KEY_PREFIX = 'api-key/';
 
-/** The members of that record that end the key or its rights. Times are milliseconds since 1970. */
+/** While this system record exists, no stored credential is accepted. A recovery writes it, because it can have lost revocations. */
+export const CREDENTIAL_SUSPENSION_KEY = 'credential-suspension';
+
+/** The members of a key's record that end the key or its rights. Times are milliseconds since 1970. */
 export interface ApiKeyValidity {
   readonly revokedAtMs?: number | undefined;
   readonly expiresAtMs?: number | undefined;

@@ -1,4 +1,4 @@
-export { API_KEY_PREFIX, type ApiKeyValidity, isApiKeyId } from './api-key.ts';
+export { API_KEY_PREFIX, CREDENTIAL_SUSPENSION_KEY, type ApiKeyValidity, isApiKeyId } from './api-key.ts';
 export { LOG_SHIPPED_KEY } from './backup-state.ts';
 export {
   awaitsRecovery,

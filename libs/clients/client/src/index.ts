@@ -167,7 +167,7 @@ export type {
   JsonSchema,
   RowViolation,
   SchemaInfo,
-  SetSchemaOptions,
+  ConditionalOptions,
   Schemas,
   ViolationPage,
   IndexFieldOption,

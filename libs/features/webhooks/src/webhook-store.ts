@@ -3,7 +3,7 @@ import { isDeepStrictEqual } from 'node:util';
 import { companionName, keyspaceRecordKey, WEBHOOK_CHANGES_KEY, WEBHOOK_PREFIX } from '@holdfast/catalog';
 import type { CallOptions } from '@holdfast/client';
 import { type KeyspaceId, keyspaceId, keyText, Slots } from '@holdfast/io';
-import { compareAndSet, CONFLICT } from '@holdfast/transactions';
+import { checkVersion, compareAndSet, CONFLICT } from '@holdfast/transactions';
 import { badRequest, HoldfastError, keyspaceNotFound } from '@holdfast/wire';
 import type { RecordStore, SecretWrapper, WebhookStoreParts } from './store-parts.ts';
 import {
@@ -25,15 +25,23 @@ export interface QueueName {
   readonly name: string;
 }
 
+interface ChangeOptions extends CallOptions {
+  /** See `checkVersion`. */
+  readonly ifVersion?: number | undefined;
+}
+
 export interface StoredWebhook {
   readonly key: string;
   readonly record: WebhookRecord;
   readonly revision: number;
 }
 
+/** The version is the revision of the record. */
+export type VersionedWebhook = WebhookRecord & { readonly version: number };
+
 /** A webhook after a change, and its secret if that is new. The secret is still wrapped: see {@link WebhookStore.unwrap}. */
 export interface ChangedWebhook {
-  readonly record: WebhookRecord;
+  readonly record: VersionedWebhook;
   readonly secret?: string;
 }
 
@@ -60,12 +68,12 @@ export class WebhookStore {
    *
    * @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`; `HF_UNSUPPORTED` for a leaderless keyspace; `HF_BAD_REQUEST` beyond the limits
    */
-  async set(queue: QueueName, settings: WebhookSettings, options: CallOptions): Promise<ChangedWebhook> {
+  async set(queue: QueueName, settings: WebhookSettings, options: ChangeOptions): Promise<ChangedWebhook> {
     const { keyspace, name } = queue;
     const companion = await this.#keyspaces.openCompanion(keyspace, undefined, options);
     const key = toKey(companion, name);
     const secret = this.#keys.wrap(createSecret(), toContext(queue));
-    const record = await this.#change(key, options, async (known) => {
+    const { json, version } = await this.#change(key, options, async (known) => {
       const others = (await this.listAll(options)).filter((each) => each.key !== key);
       if (others.length >= WEBHOOKS_MAX) throw badRequest(`a cluster has at most ${WEBHOOKS_MAX} webhooks`);
       const total = others.reduce((sum, other) => sum + other.record.concurrency, settings.concurrency);
@@ -76,19 +84,19 @@ export class WebhookStore {
       const { secrets = [{ wrapped: secret }], secretVersion = 1 } = known ?? {};
       return { ...settings, keyspace, companion, queue: name, secrets, secretVersion };
     });
-    return { record, ...(record.secrets[0].wrapped === secret && { secret }) };
+    return { record: { ...json, version }, ...(json.secrets[0].wrapped === secret && { secret }) };
   }
 
   /** See {@link rotateSecrets}. @throws HoldfastError `HF_NOT_FOUND`, `HF_KEYSPACE_NOT_FOUND` */
   async rotate(queue: QueueName, overlapMs: number, options: CallOptions): Promise<ChangedWebhook> {
     const secret = this.#keys.wrap(createSecret(), toContext(queue));
-    const record = await this.#change(await this.#findKey(queue, options), options, (known) => {
+    const { json, version } = await this.#change(await this.#findKey(queue, options), options, (known) => {
       if (known === undefined) throw webhookNotFound(queue);
       const readable = known.secrets.filter(({ wrapped }) => this.unwrap(queue, wrapped) !== undefined);
       const secrets = rotateSecrets(readable, secret, overlapMs, this.#world.clock.wallMs());
       return { ...known, secrets, secretVersion: known.secretVersion + 1 };
     });
-    return { record, secret };
+    return { record: { ...json, version }, secret };
   }
 
   /** The queue keeps its messages. @throws HoldfastError `HF_NOT_FOUND`, `HF_KEYSPACE_NOT_FOUND` */
@@ -100,16 +108,19 @@ export class WebhookStore {
   }
 
   /** @throws HoldfastError `HF_NOT_FOUND`, `HF_KEYSPACE_NOT_FOUND` */
-  async describe(queue: QueueName, options: CallOptions): Promise<WebhookRecord> {
+  async describe(queue: QueueName, options: CallOptions): Promise<VersionedWebhook> {
     const found = await this.#records.get(await this.#findKey(queue, options), options.deadlineMs);
     if (found === undefined) throw webhookNotFound(queue);
-    return found.json as WebhookRecord;
+    return { ...(found.json as WebhookRecord), version: found.revision };
   }
 
   /** The webhooks of a keyspace, in the order of their queues. @throws HoldfastError `HF_KEYSPACE_NOT_FOUND` */
-  async list(keyspace: string, options: CallOptions): Promise<readonly WebhookRecord[]> {
+  async list(keyspace: string, options: CallOptions): Promise<readonly VersionedWebhook[]> {
     const prefix = await this.#findKey({ keyspace, name: '' }, options);
-    return (await this.#list(prefix, options)).map(({ record }) => record);
+    return (await this.#list(prefix, options)).map(({ record, revision }) => ({
+      ...record,
+      version: revision,
+    }));
   }
 
   listAll(options: CallOptions = {}): Promise<readonly StoredWebhook[]> {
@@ -177,9 +188,9 @@ export class WebhookStore {
    */
   #change<R extends WebhookRecord | undefined>(
     key: string,
-    options: CallOptions,
+    options: ChangeOptions,
     decide: (known: WebhookRecord | undefined) => R | Promise<R>,
-  ): Promise<R> {
+  ): Promise<{ readonly json: R; readonly version: number }> {
     const endsAtMs = this.#world.clock.monotonicMs() + (options.deadlineMs ?? MUTEX_WAIT_MS_DEFAULT);
     return this.#mutex.run(() => {
       if (this.#world.clock.monotonicMs() > endsAtMs) throw othersAreChanged();
@@ -189,20 +200,23 @@ export class WebhookStore {
 
   #commit<R extends WebhookRecord | undefined>(
     key: string,
-    { deadlineMs }: CallOptions,
+    { deadlineMs, ifVersion }: ChangeOptions,
     decide: (known: WebhookRecord | undefined) => R | Promise<R>,
-  ): Promise<R> {
+  ): Promise<{ readonly json: R; readonly version: number }> {
     return compareAndSet(this.#world, { deadlineMs }, async () => {
       const last = await this.#records.get(WEBHOOK_CHANGES_KEY, deadlineMs);
-      const known = (await this.#records.get(key, deadlineMs))?.json as WebhookRecord | undefined;
+      const found = await this.#records.get(key, deadlineMs);
+      checkVersion('the webhook', ifVersion, found?.revision);
+      const known = found?.json as WebhookRecord | undefined;
       const json = await decide(known);
-      if (known === undefined && json === undefined) return json;
+      if (known === undefined && json === undefined) return { json, version: 0 };
       const checks = [{ key: WEBHOOK_CHANGES_KEY, expect: last?.revision ?? ('absent' as const) }];
       const steps = [
         { key, json },
         { key: WEBHOOK_CHANGES_KEY, json: null },
       ];
-      return (await this.#records.change({ checks, steps }, deadlineMs)) === undefined ? CONFLICT : json;
+      const version = await this.#records.change({ checks, steps }, deadlineMs);
+      return version === undefined ? CONFLICT : { json, version };
     });
   }
 }

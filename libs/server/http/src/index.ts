@@ -62,6 +62,7 @@ export { sendBeforeClose } from './server/send-before-close.ts';
 export { listenWidely } from './server/wide-listen.ts';
 export { parseStrictJson, runToEnd, strictJsonSteps } from './routes/strict-json.ts';
 export { bearerToken, digestToken, sameDigest, type TokenDigest } from './routes/bearer-token.ts';
+export { entityTag, matchesEntityTag, readIfVersion, writeCondition } from './routes/entity-tag.ts';
 export { cacheResponses } from './routes/cache-responses.ts';
 export { requireMetricsToken } from './routes/metrics-token.ts';
 export { API_PAGE_OPTIONS } from './routes/api-page.ts';

@@ -112,6 +112,7 @@ const KINDS: Readonly<Record<string, Describe>> = {
     resource: name,
     details: pick(json, 'name tenant grants limits expiresAtMs'),
   }),
+  'credential-suspension': () => ({ action: 'api_key.resume' }),
   'token/': ({ name, json, verb }) => ({
     action: `${String(json['parent']).startsWith('oidc:') ? 'session' : 'token'}.${verb}`,
     resource: name,

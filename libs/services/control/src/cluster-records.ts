@@ -41,6 +41,11 @@ export interface DefinitionOptions extends CallOptions {
   readonly fence?: Fence;
 }
 
+export interface ConditionalOptions extends DefinitionOptions {
+  /** See `checkVersion`. Gateways set it for `If-Match`. @internal */
+  readonly ifVersion?: number | undefined;
+}
+
 /** The longest wait for a node to apply a change of the records, in milliseconds. */
 const SPREAD_MS_MAX = 2000;
 

@@ -47,10 +47,9 @@ export type {
   JsonSchema,
   RowViolation,
   SchemaInfo,
-  SetSchemaOptions,
   Schemas,
   ViolationPage,
 } from './schemas/schemas.ts';
-export type { DefinitionOptions } from './cluster-records.ts';
+export type { DefinitionOptions, ConditionalOptions } from './cluster-records.ts';
 export { SchemaCache } from './schemas/schema-cache.ts';
 export { QuotaMonitor } from './keyspaces/quota-monitor.ts';

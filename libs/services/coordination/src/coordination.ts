@@ -66,6 +66,8 @@ export interface RequestOptions
   readonly permittedQueue?: string | undefined;
   /** For gateways: who gets the schedule or the feed that the request puts. */
   readonly owner?: Owner | undefined;
+  /** For gateways: the version that the schedule or the feed must have before. See `checkVersion`. */
+  readonly ifVersion?: number | undefined;
   /** For gateways: the id of the caller, which a request for a lock records. */
   readonly principal?: string | undefined;
 }

@@ -23,6 +23,6 @@ export {
   type RowBounds,
 } from './lists/statement-list.ts';
 export { QUEUE_END, toAttemptKey, FORMAT_6_ATTEMPTS_MAX } from './retry/format-6-attempts.ts';
-export { compareAndSet, CONFLICT } from './retry/compare-and-set.ts';
+export { checkVersion, compareAndSet, CONFLICT } from './retry/compare-and-set.ts';
 export { ConflictLoop, type Ending } from './retry/conflict-loop.ts';
 export type { History } from './retry/policy.ts';

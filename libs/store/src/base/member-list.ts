@@ -5,6 +5,7 @@ import {
   MEMBERSHIP_KEY,
   MEMBERSHIP_KEYSPACE,
   type MemberRecord,
+  CREDENTIAL_SUSPENSION_KEY,
 } from '@holdfast/catalog';
 import { type Address, type NodeId, utf8 } from '@holdfast/io';
 import { CorruptionError, type Tree } from '@holdfast/lsm';
@@ -19,6 +20,7 @@ export interface Member {
 }
 
 const TREE_KEY = dataKey(MEMBERSHIP_KEYSPACE, MEMBERSHIP_KEY);
+const SUSPENSION_KEY = dataKey(MEMBERSHIP_KEYSPACE, utf8(CREDENTIAL_SUSPENSION_KEY));
 export const MEMBERSHIP_TYPE: Uint8Array = utf8('application/json');
 
 /** The record as a stored value. */
@@ -57,6 +59,8 @@ export class MemberList {
   /** Applied index of `meta` at which the record was read last. */
   #readAt = -1;
   #reading = false;
+  /** See {@link CREDENTIAL_SUSPENSION_KEY}. */
+  areCredentialsSuspended = false;
 
   /** @param recovery that of this directory, which counts until the record has it too */
   constructor(tree: Tree, contacts: readonly Member[], recovery?: AppliedRecovery) {
@@ -80,12 +84,16 @@ export class MemberList {
     return Math.max(this.#membership?.recoveredAt ?? 0, this.#recovery?.revision ?? 0);
   }
 
-  /** The unique indexes with older records are rebuilt. Infinite until the record of the members has the latest recovery. */
-  get rebuildsBefore(): number {
-    const isPending = this.#recovery?.lostNodes.some(
-      (node) => (this.record(node)?.state ?? 'leaving') !== 'leaving',
+  /** The record of the members lacks the latest recovery, and so do the other records. */
+  get isRecoveryPending(): boolean {
+    return (
+      this.#recovery?.lostNodes.some((node) => (this.record(node)?.state ?? 'leaving') !== 'leaving') === true
     );
-    return isPending === true ? Number.POSITIVE_INFINITY : (this.#membership?.recoveredAt ?? 0);
+  }
+
+  /** The unique indexes with older records are rebuilt. */
+  get rebuildsBefore(): number {
+    return this.isRecoveryPending ? Number.POSITIVE_INFINITY : (this.#membership?.recoveredAt ?? 0);
   }
 
   /**
@@ -163,8 +171,9 @@ export class MemberList {
     if (this.#reading || metaApplied === this.#readAt) return;
     this.#reading = true;
     try {
-      const [version] = await this.#tree.multiGet([TREE_KEY]);
+      const [version, suspension] = await this.#tree.multiGet([TREE_KEY, SUSPENSION_KEY]);
       this.#readAt = metaApplied;
+      this.areCredentialsSuspended = suspension !== undefined;
       if (version === undefined || version.revision === this.#revision) return;
       this.#membership = decodeMembership(readStoredValue(version.value).value);
       this.#revision = version.revision;

@@ -477,6 +477,7 @@ export class Node {
       state: life.state,
       connected: links.filter((link) => link.connected).map((link) => link.peer),
       lostNodes: this.self.lostNodes,
+      areCredentialsSuspended: this.#memberList.areCredentialsSuspended,
       recoveringKeyspaces: this.#catalog.recoveringCount,
       requestsInFlight: this.#requests.inFlight,
       watches: this.#watches.watches,

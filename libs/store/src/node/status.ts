@@ -45,6 +45,8 @@ export interface NodeStatus {
   readonly connected: readonly NodeId[];
   /** The nodes that the last recovery of this directory has given up. */
   readonly lostNodes: readonly NodeId[];
+  /** No stored credential has been accepted since a recovery. */
+  readonly areCredentialsSuspended: boolean;
   /** Keyspaces that accept only deletions, because their unique indexes or schemas have not held since a recovery. */
   readonly recoveringKeyspaces: number;
   readonly requestsInFlight: number;

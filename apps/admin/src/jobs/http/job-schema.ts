@@ -114,6 +114,7 @@ export const newScheduleSchema = z
 /** A schedule in responses. */
 export const scheduleSchema = z.object({
   name: z.string(),
+  version: z.int().optional().describe('Changes with its definition and its owner.'),
   kind: z.string(),
   parameters,
   cron: z.string().optional(),
@@ -138,6 +139,7 @@ export function scheduleJson(schedule: JobSchedule): ScheduleJson {
   const intervalMs = readIntervalMs(cron);
   return {
     name,
+    version: schedule.version,
     kind,
     parameters: schedule.parameters,
     ...(intervalMs === undefined ? { cron, time_zone: timeZone } : { every_seconds: intervalMs / 1000 }),

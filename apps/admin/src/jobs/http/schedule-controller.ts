@@ -1,7 +1,17 @@
 import { type Caller, CurrentCaller, RequireToken } from '@holdfast/access';
-import { Endpoint, Resource } from '@holdfast/http';
-import { parameter, ref, REQUEST_ID, toJsonSchema, success, text } from '@holdfast/http/openapi';
-import { Body, Controller, Delete, Get, HttpCode, Inject, Param, Put } from '@nestjs/common';
+import { Endpoint, readIfVersion, Resource } from '@holdfast/http';
+import {
+  IF_VERSION,
+  parameter,
+  problem,
+  ref,
+  REQUEST_ID,
+  toJsonSchema,
+  success,
+  text,
+} from '@holdfast/http/openapi';
+import { Body, Controller, Delete, Get, HttpCode, Inject, Param, Put, Req } from '@nestjs/common';
+import type { FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import { SCHEDULES } from '../../tokens.ts';
 import type { ScheduledJobs } from '../scheduled-jobs.ts';
@@ -43,18 +53,28 @@ export class ScheduleController {
     summary: 'Make or replace a schedule',
     description:
       'While its last job waits or runs, no further one is made. Missed occurrences make one job together.',
-    parameters: [NAME, REQUEST_ID],
-    responses: { ...CHANGE_PROBLEMS, 200: success('The schedule.', ref('Schedule')) },
+    parameters: [NAME, IF_VERSION, REQUEST_ID],
+    responses: {
+      ...CHANGE_PROBLEMS,
+      412: problem('It has another version.'),
+      200: success('The schedule.', ref('Schedule')),
+    },
   })
   async put(
     @CurrentCaller() caller: Caller,
     @Param({ schema: named }) { name }: z.output<typeof named>,
     @Body({ schema: newScheduleSchema }) asked: z.output<typeof newScheduleSchema>,
+    @Req() request: FastifyRequest,
   ): Promise<ScheduleJson> {
     const { kind, parameters, time_zone: timeZone, owner_key: ownerKey } = asked;
     const cron = asked.cron ?? `@every ${asked.every_seconds}s`;
     return scheduleJson(
-      await this.schedules.put(caller, name, { kind, parameters, cron, timeZone, ownerKey }),
+      await this.schedules.put(
+        caller,
+        name,
+        { kind, parameters, cron, timeZone, ownerKey },
+        readIfVersion(request.headers),
+      ),
     );
   }
 

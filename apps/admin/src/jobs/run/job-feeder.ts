@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { Owners } from '@holdfast/access';
+import { type Owners, SuspendedError } from '@holdfast/access';
 import { type Clock, PeriodicTask } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import type { JobQueue } from '../queue/job-queue.ts';
@@ -88,13 +88,18 @@ export class JobFeeder {
     return Math.min(POLL_INTERVAL_MS_MAX, ...waits);
   }
 
-  /** Cancels the jobs of ended credentials. Returns the jobs that are still open. */
+  /** Cancels the jobs of ended credentials. Returns the jobs that are still open, except for those whose owner is suspended. */
   async #cancelRevoked(open: OpenJob[]): Promise<OpenJob[]> {
     const { store, runner, owners, clock, log } = this.#parts;
     const remaining: OpenJob[] = [];
     for (const listed of open) {
       const { id, owner } = listed;
-      if ((await owners.findCaller(owner)) === undefined) {
+      const caller = await owners.findCaller(owner).catch((error: unknown) => {
+        if (error instanceof SuspendedError) return 'suspended';
+        throw error;
+      });
+      if (caller === 'suspended') continue;
+      if (caller === undefined) {
         const job = await store.change(id, (now) => {
           // Another caller may have retried the job in the meantime.
           const { claims: _, ...present } = now.owner;

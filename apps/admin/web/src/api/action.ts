@@ -48,10 +48,12 @@ export function toCurl({ method, path, body }: Action): string {
 /** The failure of an action's request, which is its `cause`, with a message for the user. */
 export class ActionError extends Error {}
 
-/** @returns the JSON of the response, if it has a body @throws ActionError */
-export async function perform({ method, path, body }: Action): Promise<unknown> {
+/** @param ifVersion of what the action replaces @returns the JSON of the response, if it has a body @throws ActionError */
+export async function perform({ method, path, body }: Action, ifVersion?: number): Promise<unknown> {
+  const content = toContent(body);
+  const headers = { ...content.headers, ...(ifVersion !== undefined && { 'If-Match': `"${ifVersion}"` }) };
   try {
-    const response = await request(path, { method, ...toContent(body) });
+    const response = await request(path, { method, ...content, headers });
     return response.status === 204 ? undefined : await response.json();
   } catch (error) {
     throw new ActionError(describeChangeError(error), { cause: error });

@@ -4,6 +4,7 @@ import type { Schedule } from '../jobs/jobs.ts';
 import { Field, FormButton, Select } from '../parts/form.tsx';
 import type { FormValues } from '../parts/form-values.ts';
 import type { Question } from '../parts/question.tsx';
+import type { Versioned } from '../parts/stored-fields.ts';
 
 const JOBS = { full: 'Full backup', incremental: 'Incremental backup', drill: 'Restore drill' };
 const TIMINGS = {
@@ -102,12 +103,12 @@ function toRetention(values: FormValues): Readonly<Record<string, number>> | und
 }
 
 /** Of the schedule with the name in the form, without its times, which change by themselves. */
-async function readDefinition(values: FormValues): Promise<object | undefined> {
+async function readDefinition(values: FormValues): Promise<Versioned<object>> {
   const { schedules } = await readJson<{ readonly schedules: readonly Schedule[] }>('v1/schedules');
   const found = schedules.find(({ name }) => name === values.text('name'));
   if (found === undefined) return undefined;
-  const { kind, parameters, cron, every_seconds, time_zone, owner } = found;
-  return { kind, parameters, cron, every_seconds, time_zone, owner_key: owner?.id };
+  const { kind, parameters, cron, every_seconds, time_zone, owner, version } = found;
+  return { content: { kind, parameters, cron, every_seconds, time_zone, owner_key: owner?.id }, version };
 }
 
 function toQuestion(values: FormValues): Omit<Question, 'lines'> | undefined {

@@ -108,7 +108,7 @@ export function EditKeyspace({ keyspace }: { readonly keyspace: Keyspace }) {
       button="Edit settings"
       title={`Settings of ${keyspace.name}`}
       submit="Save"
-      stored={{ before, read: () => readStored(`${path}?settings`, toFields) }}
+      stored={{ before, read: () => readStored<Keyspace, Fields>(`${path}?settings`, toFields) }}
       toAction={(values, current = before) => ({ method: 'PATCH', path, body: toChanges(values, current) })}
       toQuestion={(values, current = before) => {
         const wantedMs = retentionMs(values.over(current));

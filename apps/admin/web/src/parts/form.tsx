@@ -1,8 +1,8 @@
 import { effect, signal, useSignal } from '@preact/signals';
 import type { ComponentChildren } from 'preact';
 import { useId, useLayoutEffect, useMemo, useRef } from 'preact/hooks';
-import { type Action, listNamedKeyspaces, perform, toCurl } from '../api/action.ts';
-import { describeError, randomId } from '../api/request.ts';
+import { type Action, ActionError, listNamedKeyspaces, perform, toCurl } from '../api/action.ts';
+import { describeError, randomId, RequestError } from '../api/request.ts';
 import { key } from '../api/session.ts';
 import { parameters } from '../app/address.ts';
 import { ConflictChoice } from '../data/conflict-choice.tsx';
@@ -110,7 +110,7 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
     const named = listNamedKeyspaces(wanted);
     const check = async () => {
       if (named.length > 0) await checkKeyspace((name) => named.includes(name));
-      if (stored === undefined) return { values: typed, current: undefined };
+      if (stored === undefined) return { values: typed, current: undefined, version: undefined };
       const found = await compareWithStored(stored, typed, wanted.body, resolution);
       conflicts.value = found.conflicts;
       if (found.conflicts.length === 0) return found;
@@ -136,7 +136,7 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
     if (checked.values === undefined) return close();
     isSent.value = true;
     const owner = key.peek();
-    const result = await perform(toAction(checked.values, checked.current));
+    const result = await perform(toAction(checked.values, checked.current), checked.version);
     // The button may have opened another form meanwhile, and the result is not for the next user of the tab.
     if (!isClosed.current) onClose();
     if (key.peek() === owner) onDone?.(result);
@@ -146,6 +146,12 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
     forgetRefusal();
     isBusy.value = true;
     void save(resolution)
+      .catch((error: unknown) => {
+        if (stored === undefined || !isOvertaken(error)) throw error;
+        // Another save has come between the comparison and the request.
+        isSent.value = false;
+        return save(resolution);
+      })
       .catch((error: unknown) => (problem.value = describeError(error)))
       .finally(() => ([isBusy.value, isSent.value] = [false, false]));
   };
@@ -188,6 +194,10 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
       </form>
     </Modal>
   );
+}
+
+function isOvertaken(error: unknown): boolean {
+  return error instanceof ActionError && error.cause instanceof RequestError && error.cause.status === 412;
 }
 
 interface Labelled {

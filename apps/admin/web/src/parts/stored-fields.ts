@@ -3,23 +3,29 @@ import { readJson } from '../api/resource.ts';
 import { type Conflict, mergeEdit, type Resolution, type Version } from '../data/merge-edit.ts';
 import type { Fields, FormValues } from './form-values.ts';
 
+/** What is stored now, and its version for `If-Match`. Undefined: nothing is. */
+export type Versioned<Content> =
+  | { readonly content: Content; readonly version: number | undefined }
+  | undefined;
+
 /** What the request of a form would replace. */
 export type Stored =
   /** The form edits it. `before` has the texts with which its inputs begin. */
-  | { readonly before: Fields; readonly read: () => Promise<Fields | undefined> }
+  | { readonly before: Fields; readonly read: () => Promise<Versioned<Fields>> }
   /** The form creates it, with a request that also replaces one of the same name. */
-  | { readonly before?: undefined; readonly read: (values: FormValues) => Promise<object | undefined> };
+  | { readonly before?: undefined; readonly read: (values: FormValues) => Promise<Versioned<object>> };
 
 interface Comparison {
   readonly conflicts: readonly Conflict[];
   /** What to save if there are no conflicts; undefined if the user keeps what is stored. */
   readonly values: FormValues | undefined;
   readonly current?: Fields | undefined;
+  /** The version with which it has been compared; 0: nothing is stored. */
+  readonly version?: number | undefined;
 }
 
 /**
- * Applies the inputs that the user has changed to what is stored now. The API has no conditions for these objects, so a change in the
- * moment between this read and the write is not seen.
+ * Applies the inputs that the user has changed to what is stored now.
  *
  * @param body of the form's request @throws RequestError
  */
@@ -34,15 +40,15 @@ export async function compareWithStored(
     const { conflicts, merged } = mergeEdit(
       undefined,
       toVersion(body ?? {}),
-      existing && toVersion(existing),
+      existing && toVersion(existing.content),
       resolution,
     );
-    return { conflicts, values: merged && values };
+    return { conflicts, values: merged && values, version: existing ? existing.version : 0 };
   }
-  const current = await stored.read();
+  const { content: current, version } = (await stored.read()) ?? { version: 0 };
   const [before, mine] = [stored.before, values.over(stored.before)].map(toVersion);
   const { conflicts, merged } = mergeEdit(before, mine, current && toVersion(current), resolution);
-  return { conflicts, values: merged && values.with(JSON.parse(merged.text) as Fields), current };
+  return { conflicts, values: merged && values.with(JSON.parse(merged.text) as Fields), current, version };
 }
 
 function toVersion(content: object): Version {
@@ -59,13 +65,14 @@ export function labelConflict(conflict: Conflict, form: HTMLFormElement | null):
   return { field: input?.labels?.[0]?.textContent ?? field, mine: toText(mine), stored: toText(stored) };
 }
 
-/** Undefined if there is nothing at this path. @throws RequestError */
-export async function readStored<T, Picked>(
+/** @throws RequestError */
+export async function readStored<T extends { readonly version?: number; readonly revision?: number }, Picked>(
   path: string,
   pick: (found: T) => Picked,
-): Promise<Picked | undefined> {
+): Promise<Versioned<Picked>> {
   try {
-    return pick(await readJson<T>(path));
+    const found = await readJson<T>(path);
+    return { content: pick(found), version: found.version ?? found.revision };
   } catch (error) {
     if (error instanceof RequestError && error.status === 404) return undefined;
     throw error;

@@ -142,6 +142,28 @@ export class ApiKeyController {
     return { ...describeApiKey(record, nowMs), ...owned };
   }
 
+  @Post('resume')
+  @HttpCode(200)
+  @RequireCluster('admin')
+  @Endpoint({
+    operationId: 'resumeApiKeys',
+    summary: 'Resume the credentials after a recovery',
+    description:
+      'For administrators of the cluster. A recovery from the loss of a majority suspends all API keys, temporary tokens, sessions and DynamoDB credentials, because it can lose their revocations. Repeat those first.',
+    parameters: [REQUEST_ID],
+    responses: {
+      ...PROBLEMS,
+      200: success('They are accepted.', {
+        type: 'object',
+        required: ['resumed'],
+        properties: { resumed: { type: 'boolean', description: 'False if they were not suspended.' } },
+      }),
+    },
+  })
+  async resume(@Store() client: CallerClient): Promise<object> {
+    return { resumed: await client.asAdministrator().apiKeys.store.resume() };
+  }
+
   @Post(':id/rotations')
   @HttpCode(200)
   @Header('cache-control', 'no-store')

@@ -8,6 +8,7 @@ import {
   success,
   text,
   toJsonSchema,
+  IF_VERSION,
 } from '@holdfast/http/openapi';
 import type { z } from 'zod';
 import { DEADLINE, IDEMPOTENCY, KEYSPACE, RECORDED_CALL, WRITE_PROBLEMS } from '../openapi/parts.ts';
@@ -36,12 +37,14 @@ interface CoordinationEndpoint {
   readonly body?: z.ZodType;
   /** It takes an idempotency key: as one write, or as a call of `runOnce`. */
   readonly recordedAs?: 'write' | 'call';
+  /** It takes `If-Match`. */
+  readonly isConditional?: true;
   readonly result: z.ZodType;
 }
 
 /** Includes a route of leases, locks, elections, queues or rate limits in the API document. */
 export function CoordinationEndpoint(endpoint: CoordinationEndpoint): MethodDecorator {
-  const { path = NAMED, query, body, recordedAs, result, ...texts } = endpoint;
+  const { path = NAMED, query, body, recordedAs, isConditional, result, ...texts } = endpoint;
   const queried = Object.entries(query?.shape ?? {}).map(([name, schema]) => {
     const { description, ...described } = toJsonSchema(schema as z.ZodType, 'output');
     const required = !(schema as z.ZodType).safeParse(undefined).success;
@@ -52,6 +55,7 @@ export function CoordinationEndpoint(endpoint: CoordinationEndpoint): MethodDeco
     parameters: [
       ...path,
       ...queried,
+      ...(isConditional ? [IF_VERSION] : []),
       DEADLINE,
       REQUEST_ID,
       ...(recordedAs === undefined ? [] : KEY_FIELDS[recordedAs]),
@@ -61,7 +65,9 @@ export function CoordinationEndpoint(endpoint: CoordinationEndpoint): MethodDeco
     }),
     responses: {
       ...WRITE_PROBLEMS,
-      412: problem('The lock is not held, or the receipt is stale.'),
+      412: problem(
+        isConditional ? 'It has another version.' : 'The lock is not held, or the receipt is stale.',
+      ),
       409: problem('The lock is busy, or a concurrent change conflicts.'),
       200: success('The result.', toJsonSchema(result, 'output')),
     },

@@ -9,7 +9,7 @@ import {
   toJsonForm,
   type WriteOptions,
 } from '@holdfast/coordination';
-import { extendRouteConfig } from '@holdfast/http';
+import { extendRouteConfig, readIfVersion } from '@holdfast/http';
 import { decodeUtf8 } from '@holdfast/io';
 import { HoldfastError } from '@holdfast/wire';
 import { createParamDecorator } from '@nestjs/common';
@@ -111,7 +111,8 @@ export class CoordinationExchange extends CoordinationRequest<FastifyRequest> {
   /** Executes a change that reads before it writes, once for all copies of the request. By default, it needs `write` for its target. */
   runOnce<T>(change: (options: RequestOptions) => Promise<T>, traits: CallTraits = {}): Promise<T> {
     this.refuse('Holdfast-Repeated-Since');
-    return runOnce(this.request, () => change(this.commonOptions()), {
+    const ifVersion = readIfVersion(this.request.headers);
+    return runOnce(this.request, () => change({ ...this.commonOptions(), ifVersion }), {
       isFrequent: true,
       permit: (caller) => void caller.permitName('write', this.target()),
       ...traits,

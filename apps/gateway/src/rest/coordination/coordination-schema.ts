@@ -72,3 +72,5 @@ export const ownerSchema = z.object({
   id: z.string().describe('The id of an API key, `root`, or the name of another principal.'),
   tenant: z.string(),
 });
+
+export const versionSchema = z.int().optional().describe('Changes with its definition and its owner.');

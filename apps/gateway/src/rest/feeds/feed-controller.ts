@@ -23,6 +23,7 @@ export class FeedController {
   @RequireToken()
   @CoordinationEndpoint({
     operationId: 'putFeed',
+    isConditional: true,
     recordedAs: 'call',
     summary: 'Create a change feed, or change its limits',
     description:
@@ -64,6 +65,7 @@ export class FeedController {
   @RequireToken()
   @CoordinationEndpoint({
     operationId: 'restartFeed',
+    isConditional: true,
     action: 'restart',
     recordedAs: 'call',
     summary: 'Restart a paused or failed change feed',

@@ -9,7 +9,12 @@ import {
 } from '@holdfast/coordination';
 import { z } from 'zod';
 import { whereSchema } from '../batch/operation-schema.ts';
-import { nameSchema, newMessageSchema, ownerSchema } from '../coordination/coordination-schema.ts';
+import {
+  nameSchema,
+  newMessageSchema,
+  ownerSchema,
+  versionSchema,
+} from '../coordination/coordination-schema.ts';
 
 const storedSchema = z.strictObject({
   queue: nameSchema.describe('The queue of this keyspace that gets the events.'),
@@ -58,6 +63,7 @@ export const feedRestartSchema = z.strictObject({
 export const feedSchema = z
   .object({
     name: z.string(),
+    version: versionSchema,
     ...storedSchema.required({
       prefix: true,
       include_existing: true,

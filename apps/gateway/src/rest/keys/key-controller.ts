@@ -19,7 +19,7 @@ import {
   WRITE_PROBLEMS,
 } from '../openapi/parts.ts';
 import { readDeadline, refuseCoordination, ttlMs, writeLevel } from '../../core/request-options.ts';
-import { writeCondition } from './entity-tag.ts';
+import { writeCondition } from '@holdfast/http';
 import {
   ADDRESS,
   BINARY,

@@ -15,7 +15,7 @@ import { CONTENT_TYPE_BYTES_MAX, HoldfastError, KEEP_TTL, OpKind, toPutFlags } f
 import { readFence, readLease } from '../coordination/write-conditions.ts';
 import { checkPatchedPut, toFieldCondition, toPatch } from '../values/patch.ts';
 import { parseContext } from './concurrent-values.ts';
-import { writeCondition } from './entity-tag.ts';
+import { writeCondition } from '@holdfast/http';
 import { readIdempotency } from '../../core/idempotency.ts';
 import { type KeyTarget, readKeyTarget } from './key-target.ts';
 import {

@@ -13,7 +13,7 @@ import {
 } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
 import { concurrentJson, contextFields } from './concurrent-values.ts';
-import { entityTag, matchesEntityTag } from './entity-tag.ts';
+import { entityTag, matchesEntityTag } from '@holdfast/http';
 import { ReplySink } from '../../core/reply-sink.ts';
 import { CONSISTENCY_NAMES, wantsBase64 } from '../../core/request-options.ts';
 import { returnedMembers } from '../values/patch.ts';

@@ -6,7 +6,7 @@ import {
   type ReplicaJson,
   replicaJson,
 } from '@holdfast/client';
-import { Endpoint, Resource } from '@holdfast/http';
+import { Endpoint, Resource, readIfVersion } from '@holdfast/http';
 import {
   flag,
   header,
@@ -17,6 +17,7 @@ import {
   toJsonSchema,
   success,
   text,
+  IF_VERSION,
 } from '@holdfast/http/openapi';
 import { HoldfastError, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { Controller, Delete, Get, HttpCode, Param, Patch, Post, Query, Req, Res } from '@nestjs/common';
@@ -24,7 +25,7 @@ import type { FastifyReply, FastifyRequest } from 'fastify';
 import { z } from 'zod';
 import { JsonBody } from '../../core/json-body.ts';
 import { FENCE, readFence } from '../coordination/write-conditions.ts';
-import { DEADLINE, PROBLEMS, RECORDED_CALL, WRITE_PROBLEMS } from '../openapi/parts.ts';
+import { DEADLINE, PROBLEMS, RECORDED_CALL, WRITE_PROBLEMS, CONDITION_PROBLEM } from '../openapi/parts.ts';
 import { readDeadline } from '../../core/request-options.ts';
 import { keyspaceSchema, keyspaceSettingsSchema, newKeyspaceSchema, toSettings } from './keyspace-schema.ts';
 import { repairSchema, replicasSchema } from './replica-schema.ts';
@@ -205,8 +206,12 @@ export class KeyspaceController {
     summary: 'Change settings of a keyspace',
     description:
       'For administrators of the keyspace. What is not given stays. Values that exist keep their time to live.',
-    parameters: [NAME, DEADLINE, FENCE, ...RECORDED_CALL, REQUEST_ID],
-    responses: { ...WRITE_PROBLEMS, 200: success('The keyspace as it is now.', ref('Keyspace')) },
+    parameters: [NAME, IF_VERSION, DEADLINE, FENCE, ...RECORDED_CALL, REQUEST_ID],
+    responses: {
+      ...WRITE_PROBLEMS,
+      ...CONDITION_PROBLEM,
+      200: success('The keyspace as it is now.', ref('Keyspace')),
+    },
   })
   async update(
     @JsonBody(keyspaceSettingsSchema, BODY) settings: z.output<typeof keyspaceSettingsSchema>,
@@ -217,6 +222,7 @@ export class KeyspaceController {
     const options = {
       deadlineMs: readDeadline(request),
       ...client.permitFence(readFence(request.headers, name)),
+      ifVersion: readIfVersion(request.headers),
     };
     return runOnce(request, async () =>
       keyspaceJson(await client.keyspaces.update(name, toSettings(settings), options)),

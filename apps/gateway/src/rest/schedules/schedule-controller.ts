@@ -24,6 +24,7 @@ export class ScheduleController {
   @RequireToken()
   @CoordinationEndpoint({
     operationId: 'putQueueSchedule',
+    isConditional: true,
     recordedAs: 'call',
     summary: 'Create or replace a schedule',
     description:

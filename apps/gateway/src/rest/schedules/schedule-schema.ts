@@ -6,6 +6,7 @@ import {
   nameSchema,
   newMessageSchema,
   ownerSchema,
+  versionSchema,
 } from '../coordination/coordination-schema.ts';
 
 const { priority, group, max_attempts, backoff_ms } = newMessageSchema.shape;
@@ -48,6 +49,7 @@ export const newScheduleSchema = z.strictObject({
 
 export const scheduleSchema = z.object({
   name: z.string(),
+  version: versionSchema,
   cron: z.string(),
   time_zone: z.string(),
   queue: z.string(),

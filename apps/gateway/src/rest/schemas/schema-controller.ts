@@ -1,6 +1,6 @@
 import { RequireKeyspace } from '@holdfast/access';
 import type { SchemaInfo } from '@holdfast/client';
-import { Endpoint, Resource } from '@holdfast/http';
+import { Endpoint, readIfVersion, Resource } from '@holdfast/http';
 import {
   json,
   type Json,
@@ -10,8 +10,9 @@ import {
   success,
   text,
   toJsonSchema,
+  IF_VERSION,
 } from '@holdfast/http/openapi';
-import { badRequest, Condition, HoldfastError } from '@holdfast/wire';
+import { badRequest, HoldfastError } from '@holdfast/wire';
 import { Controller, Delete, Get, HttpCode, Param, Post, Put, Query, Req } from '@nestjs/common';
 import type { FastifyRequest } from 'fastify';
 import { z } from 'zod';
@@ -28,7 +29,6 @@ import {
   RECORDED_CALL,
   WRITE_PROBLEMS,
 } from '../openapi/parts.ts';
-import { writeCondition } from '../keys/entity-tag.ts';
 import { describedSchema, pageJson, pageSchema, schemaJson } from './schema-json.ts';
 import { FENCE, readFence } from '../coordination/write-conditions.ts';
 
@@ -36,12 +36,6 @@ const SCHEMAS: Readonly<Record<string, Json>> = {
   KeyspaceSchema: toJsonSchema(describedSchema, 'output'),
   ViolationPage: toJsonSchema(pageSchema, 'output'),
 };
-const IF_VERSION = parameter(
-  'header',
-  'If-Match',
-  'Only when this is the `version` of the schema, in quotes; `"0"`: it has none.',
-  text,
-);
 const pageQuery = z.object({ after: z.string().optional().describe('`next` of the previous page.') });
 const setQuery = pageQuery.extend({
   dry_run: z
@@ -90,13 +84,7 @@ export class SchemaController {
       return pageJson(await client.schemas.check(keyspace, { schema, after, deadlineMs }));
     if (after !== undefined) throw badRequest('"after" continues a dry run, and needs dry_run=true');
     const fenced = client.permitFence(readFence(request.headers, keyspace));
-    const { condition, revision: ifVersion } = writeCondition(
-      request.headers['if-match'],
-      request.headers['if-none-match'],
-    );
-    if (condition !== Condition.none && condition !== Condition.revisionEquals)
-      throw badRequest('the condition of a schema is If-Match with its version');
-    const options = { deadlineMs, ...fenced, ...(condition !== Condition.none && { ifVersion }) };
+    const options = { deadlineMs, ...fenced, ifVersion: readIfVersion(request.headers) };
     return changeOnce(request, () => client.schemas.set(keyspace, schema, options));
   }
 

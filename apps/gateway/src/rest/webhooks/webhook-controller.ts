@@ -30,6 +30,7 @@ export class WebhookController {
   @RequireCluster('admin')
   @CoordinationEndpoint({
     operationId: 'setWebhook',
+    isConditional: true,
     recordedAs: 'call',
     summary: 'Push a queue to a URL',
     description:
@@ -148,8 +149,20 @@ async function withOwnerState(exchange: CoordinationExchange, shown: ReturnType<
 
 /** Names each member, so that no stored secret can become a part of a response. */
 function show({ record, secret }: ChangedWebhook, clock: Clock) {
-  const { keyspace, queue, owner, url, format, timeoutMs, concurrency, paused, secrets } = record;
+  const { keyspace, queue, version, owner, url, format, timeoutMs, concurrency, paused, secrets } = record;
   const ends = listValidSecrets(secrets, clock.wallMs()).flatMap(({ expiresAtMs }) => expiresAtMs ?? []);
   const overlapEndsAtMs = ends.length === 0 ? undefined : Math.ceil(Math.max(...ends));
-  return { keyspace, queue, owner, url, format, timeoutMs, concurrency, paused, overlapEndsAtMs, secret };
+  return {
+    keyspace,
+    queue,
+    version,
+    owner,
+    url,
+    format,
+    timeoutMs,
+    concurrency,
+    paused,
+    overlapEndsAtMs,
+    secret,
+  };
 }

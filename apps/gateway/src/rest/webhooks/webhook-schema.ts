@@ -7,7 +7,7 @@ import {
   WEBHOOK_URL_CHARS_MAX,
 } from '@holdfast/webhooks';
 import { z } from 'zod';
-import { ownerSchema } from '../coordination/coordination-schema.ts';
+import { ownerSchema, versionSchema } from '../coordination/coordination-schema.ts';
 
 const storedSchema = z.strictObject({
   url: z
@@ -47,6 +47,7 @@ export const rotateSchema = z.strictObject({
 export const webhookSchema = z.object({
   keyspace: z.string(),
   queue: z.string(),
+  version: versionSchema,
   owner: ownerSchema.describe('Who has set it last.'),
   ...storedSchema.shape,
   pause_reason: z

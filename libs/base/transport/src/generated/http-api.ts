@@ -1581,6 +1581,8 @@ export type PutFeedBody = {
 /** Feed */
 export type PutFeedResult = {
     readonly name: string;
+    /** Changes with its definition and its owner. */
+    readonly version?: number | undefined;
     /** The queue of this keyspace that gets the events. */
     readonly queue: string;
     /** Only keys that begin with this. Default: all. */
@@ -1624,6 +1626,8 @@ export type PutFeedResult = {
 /** Feed */
 export type GetFeedResult = {
     readonly name: string;
+    /** Changes with its definition and its owner. */
+    readonly version?: number | undefined;
     /** The queue of this keyspace that gets the events. */
     readonly queue: string;
     /** Only keys that begin with this. Default: all. */
@@ -1679,6 +1683,8 @@ export type RestartFeedBody = {
 /** Feed */
 export type RestartFeedResult = {
     readonly name: string;
+    /** Changes with its definition and its owner. */
+    readonly version?: number | undefined;
     /** The queue of this keyspace that gets the events. */
     readonly queue: string;
     /** Only keys that begin with this. Default: all. */
@@ -1731,6 +1737,8 @@ export type ListFeedsQuery = {
 export type ListFeedsResult = {
     readonly feeds: ReadonlyArray<{
         readonly name: string;
+        /** Changes with its definition and its owner. */
+        readonly version?: number | undefined;
         /** The queue of this keyspace that gets the events. */
         readonly queue: string;
         /** Only keys that begin with this. Default: all. */
@@ -2269,6 +2277,8 @@ export type PutQueueScheduleBody = {
 
 export type PutQueueScheduleResult = {
     readonly name: string;
+    /** Changes with its definition and its owner. */
+    readonly version?: number | undefined;
     readonly cron: string;
     readonly time_zone: string;
     readonly queue: string;
@@ -2308,6 +2318,8 @@ export type PutQueueScheduleResult = {
 
 export type GetQueueScheduleResult = {
     readonly name: string;
+    /** Changes with its definition and its owner. */
+    readonly version?: number | undefined;
     readonly cron: string;
     readonly time_zone: string;
     readonly queue: string;
@@ -2356,6 +2368,8 @@ export type PauseQueueScheduleBody = {
 
 export type PauseQueueScheduleResult = {
     readonly name: string;
+    /** Changes with its definition and its owner. */
+    readonly version?: number | undefined;
     readonly cron: string;
     readonly time_zone: string;
     readonly queue: string;
@@ -2399,6 +2413,8 @@ export type ResumeQueueScheduleBody = {
 
 export type ResumeQueueScheduleResult = {
     readonly name: string;
+    /** Changes with its definition and its owner. */
+    readonly version?: number | undefined;
     readonly cron: string;
     readonly time_zone: string;
     readonly queue: string;
@@ -2457,6 +2473,8 @@ export type ListQueueSchedulesQuery = {
 export type ListQueueSchedulesResult = {
     readonly schedules: ReadonlyArray<{
         readonly name: string;
+        /** Changes with its definition and its owner. */
+        readonly version?: number | undefined;
         readonly cron: string;
         readonly time_zone: string;
         readonly queue: string;
@@ -2515,6 +2533,8 @@ export type SetWebhookBody = {
 export type SetWebhookResult = {
     readonly keyspace: string;
     readonly queue: string;
+    /** Changes with its definition and its owner. */
+    readonly version?: number | undefined;
     /** Who has set it last. */
     readonly owner: {
         /** The id of an API key, `root`, or the name of another principal. */
@@ -2542,6 +2562,8 @@ export type SetWebhookResult = {
 export type GetWebhookResult = {
     readonly keyspace: string;
     readonly queue: string;
+    /** Changes with its definition and its owner. */
+    readonly version?: number | undefined;
     /** Who has set it last. */
     readonly owner: {
         /** The id of an API key, `root`, or the name of another principal. */
@@ -2576,6 +2598,8 @@ export type RotateWebhookSecretBody = {
 export type RotateWebhookSecretResult = {
     readonly keyspace: string;
     readonly queue: string;
+    /** Changes with its definition and its owner. */
+    readonly version?: number | undefined;
     /** Who has set it last. */
     readonly owner: {
         /** The id of an API key, `root`, or the name of another principal. */
@@ -2604,6 +2628,8 @@ export type ListWebhooksResult = {
     readonly webhooks: ReadonlyArray<{
         readonly keyspace: string;
         readonly queue: string;
+        /** Changes with its definition and its owner. */
+        readonly version?: number | undefined;
         /** Who has set it last. */
         readonly owner: {
             /** The id of an API key, `root`, or the name of another principal. */
@@ -3028,6 +3054,11 @@ export type RevokeApiKeyResult = ApiKey & {
         readonly keyspace?: string | undefined;
         readonly name: string;
     }>;
+};
+
+export type ResumeApiKeysResult = {
+    /** False if they were not suspended. */
+    readonly resumed: boolean;
 };
 
 export type RotateApiKeyBody = {

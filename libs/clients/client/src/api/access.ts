@@ -91,6 +91,16 @@ export class Access {
     return await this.#routes.ask({ method: 'DELETE', target: `${KEYS}/${encodeURIComponent(id)}` }, options);
   }
 
+  /** Accepts the stored credentials again, which a recovery from the loss of a majority has suspended. False if it has not. */
+  async resumeKeys(options: CallOptions = {}): Promise<boolean> {
+    return (
+      await this.#routes.ask<{ readonly resumed: boolean }>(
+        { method: 'POST', target: `${KEYS}/resume` },
+        options,
+      )
+    ).resumed;
+  }
+
   async usage(query: UsageQuery = {}, options: CallOptions = {}): Promise<Usage> {
     const pairs = Object.entries({ ...query }).flatMap(([name, value]) =>
       value === undefined ? [] : [`${name}=${encodeURIComponent(value)}`],

@@ -87,6 +87,24 @@ describe('the cost of a change', () => {
       entries: 1,
     });
   });
+
+  it('is only a first page for large changes that wait for their turn', async () => {
+    await create(
+      'crowd',
+      Object.fromEntries(Array.from({ length: 1500 }, (_, i) => [`${i % 10}/${i}`, { n: 0 }])),
+    );
+    let [reads, readsBeforeCommit] = [0, 0];
+    const coordinator = runner(({ kind }, send) => {
+      if (kind === OpKind.query) reads++;
+      if (kind === OpKind.transaction) readsBeforeCommit ||= reads;
+      send();
+    });
+    const texts = Array.from({ length: 10 }, (_, i) => `UPDATE crowd SET n = n + 1 WHERE _key LIKE '${i}/%'`);
+    await within(Promise.all(texts.map((text) => coordinator.page(withKey(text)))));
+    // Four of them have a turn at once.
+    expect((readsBeforeCommit - texts.length) / (reads - texts.length)).toBe(0.4);
+    expect(await all('SELECT n, COUNT(*) AS c FROM crowd GROUP BY n')).toEqual([{ n: 1, c: 1500 }]);
+  });
 });
 
 describe('a repetition', () => {

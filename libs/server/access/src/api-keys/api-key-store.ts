@@ -1,4 +1,4 @@
-import { API_KEY_PREFIX } from '@holdfast/catalog';
+import { API_KEY_PREFIX, CREDENTIAL_SUSPENSION_KEY } from '@holdfast/catalog';
 import type { TokenDigest } from '@holdfast/http';
 import { HoldfastError } from '@holdfast/wire';
 import { type ApiKeyRecord, apiKeyRecordSchema, rotateRecord, type Rotation } from './api-key-record.ts';
@@ -90,6 +90,14 @@ export class ApiKeyStore {
   /** @throws HoldfastError `HF_NOT_FOUND`, and as {@link rotateRecord} */
   rotate(id: string, digest: TokenDigest, rotation: Rotation, nowMs: number): Promise<ApiKeyRecord> {
     return this.#change(id, (record) => rotateRecord(record, digest, rotation, nowMs));
+  }
+
+  /** Ends the suspension of all stored credentials, which a recovery has begun. @returns whether there was one */
+  async resume(): Promise<boolean> {
+    const key = CREDENTIAL_SUSPENSION_KEY;
+    if ((await this.#records.get(key)) === undefined) return false;
+    await this.#records.change({ checks: [], steps: [{ key }] });
+    return true;
   }
 
   /** Tries again after a concurrent change, so that rotations cannot make a revocation fail. */

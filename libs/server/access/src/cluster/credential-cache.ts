@@ -1,6 +1,6 @@
 import { type Clock, LruMap } from '@holdfast/io';
 import { hasCode, HoldfastError } from '@holdfast/wire';
-import { LOOKUPS_MAX } from './system-records.ts';
+import { LOOKUPS_MAX, SuspendedError } from './system-records.ts';
 
 /** An older entry is read again before it is used, so a revoked credential works at most this long, in milliseconds. */
 export const CREDENTIAL_FRESH_MS = 5000;
@@ -138,7 +138,8 @@ export class CredentialCache<T> {
     } catch (cause) {
       const entry = this.#known.get(id);
       if (entry !== undefined) entry.retryAtMs = this.#clock.monotonicMs() + RETRY_AFTER_MS;
-      if (hasCode(cause, 'HF_CORRUPTION')) throw cause;
+      if (cause instanceof SuspendedError) this.#inUse.delete(id);
+      if (cause instanceof SuspendedError || hasCode(cause, 'HF_CORRUPTION')) throw cause;
       const detail = `${this.#name} cannot be read at the moment`;
       throw new HoldfastError('HF_UNAVAILABLE', { detail, outcome: 'not_applied', cause });
     } finally {

@@ -1,3 +1,4 @@
+import { CREDENTIAL_SUSPENSION_KEY } from '@holdfast/catalog';
 import { readInterval, type RequestedCheck, type RequestedStep } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
 import { EMPTY_BYTES, keyspaceId, prefixEnd, utf8 } from '@holdfast/io';
@@ -53,6 +54,19 @@ const WITHOUT_QUORUM: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 /** After such an error, no request waits for a majority for this time, in milliseconds. */
 const WITHOUT_QUORUM_MS = 5000;
 
+/** A stored credential may have lost its revocation in a recovery. It has not ended, so what it owns only waits. */
+export class SuspendedError extends HoldfastError {
+  constructor() {
+    super('HF_UNAVAILABLE', {
+      detail:
+        'stored credentials are suspended, because a recovery of the cluster can have lost revocations: an administrator must check them, and run holdfast api-key resume',
+      outcome: 'not_applied',
+      // Beyond usual deadlines, so that clients report this error.
+      retryAfterMs: 30_000,
+    });
+  }
+}
+
 /** JSON records in the system keyspace, by text keys. */
 export class SystemRecords {
   readonly #client: Pick<DirectClient, 'execute'>;
@@ -82,33 +96,44 @@ export class SystemRecords {
    * @throws HoldfastError
    */
   recall(key: string, deadlineMs?: number): Promise<SystemRecord | undefined> {
-    return this.#getOr(key, deadlineMs, () => this.peek(key, deadlineMs));
+    return this.#readOr(
+      () => this.get(key, deadlineMs),
+      () => this.peek(key, deadlineMs),
+    );
   }
 
   /**
    * A strong read of a credential. While no majority answers, one node can only add later changes to what a majority has confirmed.
    *
    * @param verified the result of an earlier call, if it may stay in use without a majority
-   * @throws HoldfastError
+   * @throws HoldfastError, which can be a {@link SuspendedError}
    */
   verify(key: string, deadlineMs: number, verified?: SystemRecord): Promise<SystemRecord | undefined> {
-    if (verified === undefined) return this.get(key, deadlineMs);
-    return this.#getOr(key, deadlineMs, async () => {
+    const read = async (): Promise<SystemRecord | undefined> => {
+      const [found, suspension] = await Promise.all([
+        this.get(key, deadlineMs),
+        this.get(CREDENTIAL_SUSPENSION_KEY, deadlineMs),
+      ]);
+      if (found !== undefined && suspension !== undefined) throw new SuspendedError();
+      return found;
+    };
+    if (verified === undefined) return read();
+    return this.#readOr(read, async () => {
       const found = await this.peek(key, deadlineMs);
       return found !== undefined && found.revision > verified.revision ? found : verified;
     });
   }
 
-  async #getOr(
-    key: string,
-    deadlineMs: number | undefined,
+  async #readOr(
+    read: () => Promise<SystemRecord | undefined>,
     withoutMajority: () => Promise<SystemRecord | undefined>,
   ): Promise<SystemRecord | undefined> {
-    if (this.#needsMajority) return this.get(key, deadlineMs);
+    if (this.#needsMajority) return read();
     if (performance.now() >= this.#withoutQuorumUntilMs) {
       try {
-        return await this.get(key, deadlineMs);
+        return await read();
       } catch (error) {
+        if (error instanceof SuspendedError) throw error;
         if (!(error instanceof HoldfastError) || !WITHOUT_QUORUM.has(error.code)) throw error;
         this.#withoutQuorumUntilMs = performance.now() + WITHOUT_QUORUM_MS;
       }

@@ -57,6 +57,13 @@ export const problem = (description: string): Json => ({
   content: { 'application/problem+json': { schema: ref('Problem') } },
 });
 
+export const IF_VERSION = parameter(
+  'header',
+  'If-Match',
+  'Fails with 412 unless this is the present `version`, in quotes, or the `revision` of a keyspace. `"0"`: there is none yet.',
+  text,
+);
+
 export const REQUEST_ID = parameter(
   'header',
   'X-Request-Id',

@@ -30,6 +30,8 @@ export const nodeReportSchema = z.object({
   ),
   /** The nodes that a recovery has given up. They stay members until their removal is complete. */
   lostNodes: z.array(z.number()).readonly().optional(),
+  /** No stored credential has been accepted since a recovery. */
+  areCredentialsSuspended: z.boolean().optional(),
   /** Keyspaces that accept only deletions, because their unique indexes or schemas have not held since a recovery. */
   recoveringKeyspaces: z.number().optional(),
   requestsInFlight: z.number(),

@@ -28,7 +28,7 @@ import {
   findExceededBound,
 } from '@holdfast/catalog';
 import { assert, type KeyspaceId, type NodeId, type Revision } from '@holdfast/io';
-import { compareAndSet, CONFLICT } from '@holdfast/transactions';
+import { compareAndSet, CONFLICT, checkVersion } from '@holdfast/transactions';
 import type { RequestedStep, Transport, CallOptions } from '@holdfast/transport';
 import {
   afterChange,
@@ -44,7 +44,12 @@ import { dropPages } from './drop-pages.ts';
 import { addSizes } from './sizes.ts';
 import { leaseStep, WriteFences } from './write-fence.ts';
 import { type KeyspaceRepair, LeaderlessReplicas, type ReplicaState } from './leaderless-replicas.ts';
-import { checkNotRestoring, ClusterRecords, type StoredRecord } from '../cluster-records.ts';
+import {
+  checkNotRestoring,
+  ClusterRecords,
+  type StoredRecord,
+  type ConditionalOptions,
+} from '../cluster-records.ts';
 import {
   type KeyspaceSettings,
   type KeyspaceInfo,
@@ -401,9 +406,14 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     return options.sizes === true ? (await this.addSizes([info], options))[0] : info;
   }
 
-  async update(name: string, settings: KeyspaceSettings, options: CallOptions = {}): Promise<KeyspaceInfo> {
+  async update(
+    name: string,
+    settings: KeyspaceSettings,
+    options: ConditionalOptions = {},
+  ): Promise<KeyspaceInfo> {
     await checkNotRestoring(this.#transport, options);
     const stored = await this.#active(name, options);
+    checkVersion('the keyspace', options.ifVersion, stored.revision);
     const wanted = checkedSettings(changeSettings(stored.record, settings));
     const replication = changedReplication(stored.record.replication, wanted.replication);
     const { leaderZone: _, quotaBytes = 0, isFull, ...kept } = stored.record;
@@ -411,7 +421,8 @@ export class KeyspaceAdmin implements DirectKeyspaces {
     const staysFull = isFull === true && (wanted.quotaBytes ?? Number.POSITIVE_INFINITY) <= quotaBytes;
     const record = { ...kept, ...wanted, replication, ...(staysFull && { isFull }) };
     const revision = await this.#change(record, stored.revision, options);
-    if (revision === undefined) throw new HoldfastError('HF_CONFLICT');
+    if (revision === undefined)
+      throw new HoldfastError(options.ifVersion === undefined ? 'HF_CONFLICT' : 'HF_PRECONDITION_FAILED');
     // Every write that begins after this call relies on the node that accepts it.
     const nodes = [...listReplicaNodes(record), ...this.#records.listServingNodes()];
     const [lagging] = await this.#records.spread(revision, nodes, options);

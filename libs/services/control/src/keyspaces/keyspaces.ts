@@ -20,7 +20,7 @@ import {
 } from '@holdfast/wire';
 import type { UpdateKeyspaceBody } from '@holdfast/transport/api';
 import type { KeyspaceRepair, ReplicaState } from './leaderless-replicas.ts';
-import type { DefinitionOptions } from '../cluster-records.ts';
+import type { DefinitionOptions, ConditionalOptions } from '../cluster-records.ts';
 
 /** Settings of a keyspace. */
 export interface KeyspaceSettings extends Omit<UpdateKeyspaceBody, 'replicationFactor'> {}
@@ -198,7 +198,7 @@ export interface Keyspaces {
    *
    * @throws HoldfastError `HF_KEYSPACE_NOT_FOUND`, `HF_KEYSPACE_INVALID`, `HF_CONFLICT`, `HF_UNSUPPORTED`.
    */
-  update(name: string, settings: KeyspaceSettings, options?: DefinitionOptions): Promise<KeyspaceInfo>;
+  update(name: string, settings: KeyspaceSettings, options?: ConditionalOptions): Promise<KeyspaceInfo>;
   /**
    * Deletes a keyspace. When this resolves, it is neither readable nor writable, its watches have ended, and its name
    * is free. Gateways remove its data in the background. The deadline applies to each step.

@@ -20,7 +20,7 @@ import { copyBytes, EMPTY_BYTES, formatKey, fromHex, type KeyspaceId, toHex } fr
 import { parseJson } from '@holdfast/json';
 import { Pacer } from '@holdfast/expression';
 import { createDefinition, Schema, type SchemaDefinition, SchemaError } from '@holdfast/schema';
-import { compareAndSet, CONFLICT } from '@holdfast/transactions';
+import { compareAndSet, CONFLICT, checkVersion } from '@holdfast/transactions';
 import {
   type CallOptions,
   execute,
@@ -50,6 +50,7 @@ import {
   ClusterRecords,
   type StoredRecord,
   type RecordCheck,
+  type ConditionalOptions,
 } from '../cluster-records.ts';
 import { readRecoveredAt } from '../indexes/index-records.ts';
 import type { KeyspaceAdmin } from '../keyspaces/keyspace-admin.ts';
@@ -61,7 +62,6 @@ import type {
   DirectSchemas,
   JsonSchema,
   SchemaInfo,
-  SetSchemaOptions,
   ViolationPage,
 } from './schemas.ts';
 import type { KeyspaceInfo } from '../keyspaces/keyspaces.ts';
@@ -114,7 +114,7 @@ export class SchemaAdmin implements DirectSchemas {
   async set(
     keyspace: string | KeyspaceId,
     schema: JsonSchema,
-    options: SetSchemaOptions = {},
+    options: ConditionalOptions = {},
   ): Promise<SchemaInfo> {
     const definition = define(schema);
     const id = await this.#findId(keyspace, options, true);
@@ -204,7 +204,7 @@ export class SchemaAdmin implements DirectSchemas {
   async #change(
     keyspace: KeyspaceId,
     wanted: SchemaDefinition | undefined | 'current',
-    options: SetSchemaOptions,
+    options: ConditionalOptions,
   ): Promise<void> {
     await checkNotRestoring(this.#transport, options);
     const owner = await this.#keyspaces.findById(keyspace, options);
@@ -216,15 +216,8 @@ export class SchemaAdmin implements DirectSchemas {
       const definition = key === undefined ? own : { ...(own ?? ANY_ITEM), key };
       const isSame = current?.text === definition?.text && (key === undefined || current?.key !== undefined);
       if (isSame && before === undefined) return undefined;
-      const { ifVersion } = options;
-      if (
-        !isSame &&
-        ifVersion !== undefined &&
-        ifVersion !== ((await this.#describe(keyspace, options))?.version ?? 0)
-      )
-        throw new HoldfastError('HF_PRECONDITION_FAILED', {
-          detail: 'the schema has changed since it was read',
-        });
+      if (!isSame && options.ifVersion !== undefined)
+        checkVersion('the schema', options.ifVersion, (await this.#describe(keyspace, options))?.version);
       const canRetype = !isSame && owner !== undefined && [current, definition].some(affectsBinding);
       const users = canRetype ? await this.#refuseRetyping(owner, current, definition, options) : undefined;
       const record = { keyspace, definition, previous: version === undefined ? previous : current };

@@ -2,7 +2,7 @@ import type { KeyspaceId } from '@holdfast/io';
 import type { CallOptions } from '@holdfast/transport';
 import type { SchemaViolation } from '@holdfast/wire';
 import type { KeyspaceSchema, ViolationPage as ViolationPageShape } from '@holdfast/transport/api';
-import type { DefinitionOptions } from '../cluster-records.ts';
+import type { DefinitionOptions, ConditionalOptions } from '../cluster-records.ts';
 
 /** A JSON Schema of draft 2020-12, or its JSON text, in which numbers can have any precision. */
 export type JsonSchema = object | boolean | string;
@@ -34,11 +34,6 @@ export interface CheckOptions extends CallOptions {
   readonly after?: string | undefined;
 }
 
-export interface SetSchemaOptions extends DefinitionOptions {
-  /** Only if the schema has this version, or 0 if there is none. Gateways set it for `If-Match`. @internal */
-  readonly ifVersion?: number | undefined;
-}
-
 /**
  * The JSON Schemas of keyspaces. Administrators of a keyspace change its schema, and readers of all its keys can see it.
  *
@@ -54,7 +49,7 @@ export interface Schemas<Keyspace = string> {
    * @throws HoldfastError `HF_SCHEMA_INVALID`; `HF_UNSUPPORTED` for a leaderless keyspace; `HF_CONFLICT` if another change overtakes it, or if it
    * would change the type of a field of an index or a feed
    */
-  set(keyspace: Keyspace, schema: JsonSchema, options?: SetSchemaOptions): Promise<SchemaInfo>;
+  set(keyspace: Keyspace, schema: JsonSchema, options?: ConditionalOptions): Promise<SchemaInfo>;
   /** The schema of a keyspace and the state of its validation; undefined if it has none. */
   describe(keyspace: Keyspace, options?: CallOptions): Promise<SchemaInfo | undefined>;
   /** Removes the schema, if there is one. @throws HoldfastError `HF_CONFLICT` if an index or a feed takes the type of a field from it */

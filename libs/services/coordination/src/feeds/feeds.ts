@@ -225,6 +225,7 @@ function toInfo(record: ProducerRecord<StoredFeed, FeedCheckpoint>, uptime: Upti
   const activity = isBlocked === true ? 'blocked' : progress;
   return {
     name: record.name,
+    version: record.revision,
     ...definition,
     owner: toOwnerInfo(record.owner),
     state: failure === undefined ? (pauseReason === undefined ? activity : 'paused') : 'failed',

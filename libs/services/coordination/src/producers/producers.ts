@@ -1,6 +1,6 @@
 import { JOBS_KEYSPACE } from '@holdfast/catalog';
 import { assert } from '@holdfast/io';
-import { CONFLICT } from '@holdfast/transactions';
+import { checkVersion, CONFLICT } from '@holdfast/transactions';
 import type { Named, RequestedStep } from '@holdfast/transport';
 import type { ListQueuesRequest } from '../coordination.ts';
 import { checkInteger, checkName, MESSAGE_BYTES_MAX, MESSAGES_MAX } from '../limits.ts';
@@ -99,10 +99,11 @@ export class Producers<Definition, Checkpoint> {
     const id = await this.#find(named, call);
     const keyspace = await this.#directory.name(named.keyspace, call);
     const rows = toRows(id);
-    const { owner } = call.options;
+    const { owner, ifVersion } = call.options;
     return call.compareAndSet(async () => {
       const reading = await readProducer<Definition, Checkpoint>(id, call);
       const old = reading.record;
+      checkVersion(`the ${this.#kind.name}`, ifVersion, old?.revision);
       const draft = new Draft().check(rows.definition, old?.revision ?? false);
       const change = await decide(reading, draft);
       if (

@@ -40,11 +40,11 @@ export class JobSchedules {
   async put(
     name: string,
     schedule: Pick<ScheduleDefinition, 'cron' | 'timeZone' | 'body'>,
-    owner: Owner,
+    options: { readonly owner: Owner; readonly ifVersion?: number | undefined },
   ): Promise<ScheduleInfo> {
     const keyspace = await this.#keyspaces.openInternal(JOBS_KEYSPACE, {});
     const request = { ...schedule, keyspace, name, queue: QUEUE.name, maxAttempts: ATTEMPTS_MAX };
-    return this.#schedules().put(request, new Call(this.#transport, { owner }));
+    return this.#schedules().put(request, new Call(this.#transport, options));
   }
 
   async get(name: string): Promise<ScheduleInfo | undefined> {

@@ -168,6 +168,7 @@ function toScheduleInfo(record: ScheduleRecord): ScheduleInfo {
   const { lastMessage: _, paused = false, ...times } = record.checkpoint;
   return {
     name: record.name,
+    version: record.revision,
     ...record.definition,
     overlap: record.definition.overlap ?? 'allow',
     paused,

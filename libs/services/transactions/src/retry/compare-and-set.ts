@@ -1,4 +1,5 @@
 import type { CallOptions, Transport } from '@holdfast/transport';
+import { HoldfastError } from '@holdfast/wire';
 import { ConflictLoop, type Ending } from './conflict-loop.ts';
 
 /** The result of an attempt that has changed nothing, because what it had read was out of date. */
@@ -21,4 +22,15 @@ export function compareAndSet<R>(
     const result = await attempt();
     return result === CONFLICT ? { conflict: {} } : { result };
   });
+}
+
+/**
+ * Checks the condition of a change, within its {@link compareAndSet}.
+ *
+ * @param wanted undefined: there is no condition; 0: the subject must not exist
+ * @throws HoldfastError `HF_PRECONDITION_FAILED`
+ */
+export function checkVersion(subject: string, wanted: number | undefined, present = 0): void {
+  if (wanted === undefined || wanted === present) return;
+  throw new HoldfastError('HF_PRECONDITION_FAILED', { detail: `${subject} has changed since it was read` });
 }

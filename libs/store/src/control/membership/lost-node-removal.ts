@@ -1,5 +1,6 @@
 import {
   CLUSTER_IDENTITY_KEY,
+  CREDENTIAL_SUSPENSION_KEY,
   encodeMembership,
   encodePlacementRecord,
   INDEX_COUNTER_KEY,
@@ -10,7 +11,7 @@ import {
   RANGE_CHANGES_KEY,
   rangeRecordKey,
 } from '@holdfast/catalog';
-import { EMPTY_BYTES } from '@holdfast/io';
+import { EMPTY_BYTES, utf8 } from '@holdfast/io';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
 import { ConditionKind } from '../../log/commands/command.ts';
 import { META_RANGE, SYSTEM_KEYSPACE } from '../../range/bootstrap.ts';
@@ -70,6 +71,7 @@ export class LostNodeRemoval implements Service {
       next().increment(SYSTEM_KEYSPACE, key, SKIPPED_IDS);
     // Earlier backups can have writes that are lost here, so no increment may continue them.
     next().delete(SYSTEM_KEYSPACE, CLUSTER_IDENTITY_KEY);
+    next().put(SYSTEM_KEYSPACE, utf8(CREDENTIAL_SUSPENSION_KEY), MEMBERSHIP_TYPE, utf8('true'), 0);
     // These records can describe states that no surviving replica has reached. The leaders report their ranges again.
     for (const range of records.ranges.keys()) next().delete(SYSTEM_KEYSPACE, rangeRecordKey(range));
     next().put(SYSTEM_KEYSPACE, RANGE_CHANGES_KEY, MEMBERSHIP_TYPE, EMPTY_BYTES, 0);

@@ -35,7 +35,7 @@ interface RetentionContext {
 
 interface RetentionParts {
   readonly diskSpace: Pick<DiskSpaceMonitor, 'isShort'>;
-  readonly memberList: Pick<MemberList, 'recoveredAt'>;
+  readonly memberList: Pick<MemberList, 'recoveredAt' | 'isRecoveryPending'>;
 }
 
 /**
@@ -124,6 +124,10 @@ export class Retention implements Service {
   /** The history before this revision can differ from what clients have seen, because a recovery may have lost writes. */
   get recoveredAt(): number {
     return this.#parts.memberList.recoveredAt;
+  }
+
+  get isRecoveryPending(): boolean {
+    return this.#parts.memberList.isRecoveryPending;
   }
 
   /** Versions at or below this revision may be missing, so reads below it are rejected. */

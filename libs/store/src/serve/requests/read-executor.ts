@@ -26,6 +26,7 @@ import type { Ranges } from '../../range/ranges.ts';
 import { QueryExecutor, toQueryRefusal } from '../query/query-executor.ts';
 import type { SourceView } from '../query/tree-source.ts';
 import type { RangeDescriptor } from '../../range/state/descriptor.ts';
+import { META_RANGE } from '../../range/bootstrap.ts';
 import type { Replica } from '../../range/replica.ts';
 import { readExpiry, readStoredValue, type StoredValue } from '../../base/stored-value.ts';
 import { dataKey, encodeRecordKey } from '../../base/tree-keys.ts';
@@ -79,7 +80,7 @@ export class ReadExecutor implements ReadServer {
   readonly #context: ReadContext;
   readonly #ranges: Pick<Ranges, 'get' | 'wake' | 'values'>;
   readonly #expired: ExpiredValues;
-  readonly #retention: Pick<Retention, 'horizon' | 'rowHorizon' | 'recoveredAt'>;
+  readonly #retention: Pick<Retention, 'horizon' | 'rowHorizon' | 'recoveredAt' | 'isRecoveryPending'>;
   readonly #readIndex: Pick<BatchedReadIndex, 'observeClocks'>;
   readonly #catalog: Pick<Catalog, 'isStaged' | 'nameFreedAt' | 'refresh'>;
   readonly #quorums: ReadQuorums;
@@ -101,7 +102,7 @@ export class ReadExecutor implements ReadServer {
     context: ReadContext,
     ranges: Pick<Ranges, 'get' | 'wake' | 'keepAwake' | 'values' | 'at' | 'findLeftNeighbor'>,
     diskSpace: Pick<DiskSpaceMonitor, 'takesDeletions'>,
-    retention: Pick<Retention, 'horizon' | 'rowHorizon' | 'recoveredAt'>,
+    retention: Pick<Retention, 'horizon' | 'rowHorizon' | 'recoveredAt' | 'isRecoveryPending'>,
     readIndex: Pick<BatchedReadIndex, 'confirm' | 'confirmComplete' | 'observeClocks'>,
     catalog: Pick<Catalog, 'isStaged' | 'nameFreedAt' | 'refresh'>,
     peers: Pick<Peers, 'roundTripMs'>,
@@ -156,6 +157,9 @@ export class ReadExecutor implements ReadServer {
       });
       return;
     }
+    // A credential that was read now could have lost its revocation, and is not suspended yet.
+    if (replica.id === META_RANGE && this.#retention.isRecoveryPending)
+      return call.refuse(op, 'HF_UNAVAILABLE');
     const atRevision = revision !== 0 || reader.pinned(op);
     if (!replica.isLeader && (atRevision || !replica.isVoter || replica.isOvertaken)) {
       // Only the leader knows every write in progress that may still get a revision below the requested one. A replica

@@ -42,6 +42,7 @@ GET_CLUSTER: Shape = {
 }
 GET_FEED: Shape = {
     "name": str,
+    "version?": int,
     "queue": str,
     "prefix": str,
     "where?": str,
@@ -154,6 +155,7 @@ GET_QUEUE: Shape = {
 }
 GET_QUEUE_SCHEDULE: Shape = {
     "name": str,
+    "version?": int,
     "cron": str,
     "time_zone": str,
     "queue": str,
@@ -230,6 +232,7 @@ LIST_FEEDS: Shape = {
     "feeds": [
         {
             "name": str,
+            "version?": int,
             "queue": str,
             "prefix": str,
             "where?": str,
@@ -307,6 +310,7 @@ LIST_QUEUE_SCHEDULES: Shape = {
     "schedules": [
         {
             "name": str,
+            "version?": int,
             "cron": str,
             "time_zone": str,
             "queue": str,
@@ -338,6 +342,7 @@ LIST_WEBHOOKS: Shape = {
         {
             "keyspace": str,
             "queue": str,
+            "version?": int,
             "owner": {"id": str, "tenant": str},
             "url": str,
             "format": str,
@@ -373,6 +378,7 @@ REDRIVE_MESSAGES: Shape = {"ids": [str]}
 RELEASE_LOCK: Shape = {"released": bool}
 REPAIR_KEYSPACE: Shape = {"differences": int, "unreachable": [int]}
 REPLACE_MESSAGE: Shape = {"id": str, "replaced_id?": str}
+RESUME_API_KEYS: Shape = {"resumed": bool}
 RETRY_MESSAGE: Shape = {"is_dead": bool}
 REVOKE_DYNAMO_DB_CREDENTIAL: Shape = {
     "access_key_id": str,
@@ -389,6 +395,7 @@ RUN_QUEUE_SCHEDULE: Shape = {"id": str}
 SET_WEBHOOK: Shape = {
     "keyspace": str,
     "queue": str,
+    "version?": int,
     "owner": {"id": str, "tenant": str},
     "url": str,
     "format": str,

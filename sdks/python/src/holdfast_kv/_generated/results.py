@@ -66,6 +66,10 @@ class Feed:
     """
     The number of events that it has enqueued.
     """
+    version: int | None = None
+    """
+    Changes with its definition and its owner.
+    """
     where: str | None = None
     """
     Only changes whose old or new value fulfils this condition, in the language of `WHERE`.
@@ -455,6 +459,10 @@ class ScheduleMembers:
     """
     The first occurrence that has not been enqueued, in milliseconds since 1970.
     """
+    version: int | None = None
+    """
+    Changes with its definition and its owner.
+    """
     priority: int | None = None
     """
     Higher ones are delivered first. Default 0.
@@ -544,6 +552,10 @@ class WebhookMembers:
     paused: bool
     """
     Nothing is sent, and the messages wait in the queue.
+    """
+    version: int | None = None
+    """
+    Changes with its definition and its owner.
     """
     pause_reason: str | None = None
     """

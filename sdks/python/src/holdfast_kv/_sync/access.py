@@ -80,6 +80,11 @@ class Access:
         request = Request("DELETE", f"{_KEYS}/{segment(id)}", "repeatable", given(options, CallOptions))
         return _api_key((self._transport.send(request, responses.GET_API_KEY)).json)
 
+    def resume_keys(self, **options: Unpack[CallOptions]) -> bool:
+        """Accepts the stored credentials again, which a recovery has suspended. False if it has not."""
+        request = Request("POST", f"{_KEYS}/resume", "repeatable", given(options, CallOptions))
+        return bool((self._transport.send(request, responses.RESUME_API_KEYS)).json["resumed"])
+
     def usage(
         self,
         *,

@@ -626,11 +626,12 @@ const StatementRequest_49a7 = is.object({
   transaction: TransactionState_8862,
 }, 'parameters', 'text');
 const DeliveryMeter_a49d = is.implementing('of the type DeliveryMeter', 'payForMessage', 'refundDeliveries');
-const WriteOptions_e414 = is.object({
+const WriteOptions_2987 = is.object({
   deadlineMs: REFINED['CallOptions.deadlineMs'],
   deliveryMeter: DeliveryMeter_a49d,
   idempotencyKey: is.byteArray,
   idempotencyScope: is.oneOf("call", "long-call"),
+  ifVersion: is.number,
   leaseTenant: is.unicode,
   mayReadPrefix: is.callable,
   meter: WriteMeter_acf4,
@@ -641,9 +642,10 @@ const WriteOptions_e414 = is.object({
   signal: AbortSignalLike_a4c7,
   tenant: is.number,
 });
-const RequestOptions_bbb5 = is.object({
+const RequestOptions_415c = is.object({
   deadlineMs: REFINED['CallOptions.deadlineMs'],
   deliveryMeter: DeliveryMeter_a49d,
+  ifVersion: is.number,
   leaseTenant: is.unicode,
   mayReadPrefix: is.callable,
   meter: WriteMeter_acf4,
@@ -654,9 +656,10 @@ const RequestOptions_bbb5 = is.object({
   signal: AbortSignalLike_a4c7,
   tenant: is.number,
 });
-const RevokeOptions_510e = is.object({
+const RevokeOptions_376c = is.object({
   deadlineMs: REFINED['CallOptions.deadlineMs'],
   deliveryMeter: DeliveryMeter_a49d,
+  ifVersion: is.number,
   leaseTenant: is.unicode,
   mayReadPrefix: is.callable,
   meter: WriteMeter_acf4,
@@ -946,6 +949,12 @@ const DescribeOptions_8ed8 = is.object({
   signal: AbortSignalLike_a4c7,
   sizes: is.boolean,
 });
+const ConditionalOptions_eac5 = is.object({
+  deadlineMs: REFINED['CallOptions.deadlineMs'],
+  fence: is.explicit(REFINED['Fence']),
+  ifVersion: is.number,
+  signal: AbortSignalLike_a4c7,
+});
 const Object_7080 = is.object({
   order: is.oneOf("asc", "desc"),
   path: is.unicode,
@@ -960,12 +969,6 @@ const NewIndexOptions_1456 = is.object({
 const VerifyOptions_4a5b = is.object({
   deadlineMs: REFINED['CallOptions.deadlineMs'],
   onProgress: is.callable,
-  signal: AbortSignalLike_a4c7,
-});
-const SetSchemaOptions_eac5 = is.object({
-  deadlineMs: REFINED['CallOptions.deadlineMs'],
-  fence: is.explicit(REFINED['Fence']),
-  ifVersion: is.number,
   signal: AbortSignalLike_a4c7,
 });
 const CheckOptions_d245 = is.object({
@@ -1428,43 +1431,43 @@ export const STATEMENTS = {
   page: rejects({ request: StatementRequest_49a7 }),
 };
 export const COORDINATION = {
-  grantLease: rejects({ ttlMs: is.number, options: is.optional(WriteOptions_e414) }),
-  renewLease: rejects({ id: is.number, options: is.optional(RequestOptions_bbb5) }),
-  inspectLease: rejects({ id: is.number, options: is.optional(RequestOptions_bbb5) }),
-  revokeLease: rejects({ id: is.number, options: is.optional(RevokeOptions_510e) }),
-  acquire: rejects({ request: AcquireRequest_9ea3, options: is.optional(RequestOptions_bbb5) }),
-  renewLock: rejects({ fence: REFINED['renewLock(fence)'], options: is.optional(RequestOptions_bbb5) }),
-  release: rejects({ request: ReleaseRequest_b1e1, options: is.optional(WriteOptions_e414) }),
-  inspectLock: rejects({ request: InspectLockRequest_eb2a, options: is.optional(RequestOptions_bbb5) }),
-  enqueue: rejects({ queue: Named_0e73, messages: is.arrayOf(NewMessage_0e03), options: is.optional(WriteOptions_e414) }),
-  receive: rejects({ request: ReceiveRequest_478a, options: is.optional(RequestOptions_bbb5) }),
-  extend: rejects({ delivery: Delivery_a085, visibilityMs: is.number, options: is.optional(RequestOptions_bbb5) }),
-  acknowledge: rejects({ delivery: Delivery_a085, options: is.optional(WriteOptions_e414) }),
-  retry: rejects({ request: RetryRequest_946d, options: is.optional(RequestOptions_bbb5) }),
-  redrive: rejects({ selection: DeadLetterSelection_1fc2, options: is.optional(RequestOptions_bbb5) }),
-  discard: rejects({ selection: DeadLetterSelection_1fc2, options: is.optional(RequestOptions_bbb5) }),
-  queueStats: rejects({ queue: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
-  listMessages: rejects({ request: ListMessagesRequest_4e03, options: is.optional(RequestOptions_bbb5) }),
-  listQueues: rejects({ request: ListQueuesRequest_ba32, options: is.optional(RequestOptions_bbb5) }),
-  putFeed: rejects({ request: FeedRequest_80b0, options: is.optional(RequestOptions_bbb5) }),
-  restartFeed: rejects({ request: FeedRestart_d9f5, options: is.optional(RequestOptions_bbb5) }),
-  getFeed: rejects({ feed: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
-  deleteFeed: rejects({ feed: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
-  listFeeds: rejects({ request: ListQueuesRequest_ba32, options: is.optional(RequestOptions_bbb5) }),
-  cancelMessage: rejects({ message: MessageReference_32be, options: is.optional(RequestOptions_bbb5) }),
-  reschedule: rejects({ message: MessageReference_32be, delayMs: is.number, options: is.optional(RequestOptions_bbb5) }),
-  replaceMessage: rejects({ queue: Named_0e73, message: NewMessage_0e03, options: is.optional(RequestOptions_bbb5) }),
-  purge: rejects({ request: PurgeRequest_b406, options: is.optional(RequestOptions_bbb5) }),
-  putSchedule: rejects({ request: Object_ffae, options: is.optional(RequestOptions_bbb5) }),
-  getSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
-  deleteSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
-  pauseSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
-  resumeSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
-  runSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
-  listSchedules: rejects({ request: ListQueuesRequest_ba32, options: is.optional(RequestOptions_bbb5) }),
-  take: rejects({ request: RateLimitRequest_233c, options: is.optional(WriteOptions_e414) }),
-  inspectRateLimit: rejects({ request: RateLimitRequest_233c, options: is.optional(RequestOptions_bbb5) }),
-  resetRateLimit: rejects({ name: Named_0e73, options: is.optional(RequestOptions_bbb5) }),
+  grantLease: rejects({ ttlMs: is.number, options: is.optional(WriteOptions_2987) }),
+  renewLease: rejects({ id: is.number, options: is.optional(RequestOptions_415c) }),
+  inspectLease: rejects({ id: is.number, options: is.optional(RequestOptions_415c) }),
+  revokeLease: rejects({ id: is.number, options: is.optional(RevokeOptions_376c) }),
+  acquire: rejects({ request: AcquireRequest_9ea3, options: is.optional(RequestOptions_415c) }),
+  renewLock: rejects({ fence: REFINED['renewLock(fence)'], options: is.optional(RequestOptions_415c) }),
+  release: rejects({ request: ReleaseRequest_b1e1, options: is.optional(WriteOptions_2987) }),
+  inspectLock: rejects({ request: InspectLockRequest_eb2a, options: is.optional(RequestOptions_415c) }),
+  enqueue: rejects({ queue: Named_0e73, messages: is.arrayOf(NewMessage_0e03), options: is.optional(WriteOptions_2987) }),
+  receive: rejects({ request: ReceiveRequest_478a, options: is.optional(RequestOptions_415c) }),
+  extend: rejects({ delivery: Delivery_a085, visibilityMs: is.number, options: is.optional(RequestOptions_415c) }),
+  acknowledge: rejects({ delivery: Delivery_a085, options: is.optional(WriteOptions_2987) }),
+  retry: rejects({ request: RetryRequest_946d, options: is.optional(RequestOptions_415c) }),
+  redrive: rejects({ selection: DeadLetterSelection_1fc2, options: is.optional(RequestOptions_415c) }),
+  discard: rejects({ selection: DeadLetterSelection_1fc2, options: is.optional(RequestOptions_415c) }),
+  queueStats: rejects({ queue: Named_0e73, options: is.optional(RequestOptions_415c) }),
+  listMessages: rejects({ request: ListMessagesRequest_4e03, options: is.optional(RequestOptions_415c) }),
+  listQueues: rejects({ request: ListQueuesRequest_ba32, options: is.optional(RequestOptions_415c) }),
+  putFeed: rejects({ request: FeedRequest_80b0, options: is.optional(RequestOptions_415c) }),
+  restartFeed: rejects({ request: FeedRestart_d9f5, options: is.optional(RequestOptions_415c) }),
+  getFeed: rejects({ feed: Named_0e73, options: is.optional(RequestOptions_415c) }),
+  deleteFeed: rejects({ feed: Named_0e73, options: is.optional(RequestOptions_415c) }),
+  listFeeds: rejects({ request: ListQueuesRequest_ba32, options: is.optional(RequestOptions_415c) }),
+  cancelMessage: rejects({ message: MessageReference_32be, options: is.optional(RequestOptions_415c) }),
+  reschedule: rejects({ message: MessageReference_32be, delayMs: is.number, options: is.optional(RequestOptions_415c) }),
+  replaceMessage: rejects({ queue: Named_0e73, message: NewMessage_0e03, options: is.optional(RequestOptions_415c) }),
+  purge: rejects({ request: PurgeRequest_b406, options: is.optional(RequestOptions_415c) }),
+  putSchedule: rejects({ request: Object_ffae, options: is.optional(RequestOptions_415c) }),
+  getSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_415c) }),
+  deleteSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_415c) }),
+  pauseSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_415c) }),
+  resumeSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_415c) }),
+  runSchedule: rejects({ schedule: Named_0e73, options: is.optional(RequestOptions_415c) }),
+  listSchedules: rejects({ request: ListQueuesRequest_ba32, options: is.optional(RequestOptions_415c) }),
+  take: rejects({ request: RateLimitRequest_233c, options: is.optional(WriteOptions_2987) }),
+  inspectRateLimit: rejects({ request: RateLimitRequest_233c, options: is.optional(RequestOptions_415c) }),
+  resetRateLimit: rejects({ name: Named_0e73, options: is.optional(RequestOptions_415c) }),
 };
 export const JSON_CODEC_CALL = throws({ options: is.optional(JsonOptions_0bc6) });
 export const ELECTION = {
@@ -1536,7 +1539,7 @@ export const KEYSPACES = {
   create: rejects({ name: is.unicode, settings: is.optional(KeyspaceSettings_a172), options: is.optional(DefinitionOptions_d4b6) }),
   list: rejects({ options: is.optional(DescribeOptions_8ed8) }),
   describe: rejects({ name: is.unicode, options: is.optional(DescribeOptions_8ed8) }),
-  update: rejects({ name: is.unicode, settings: KeyspaceSettings_a172, options: is.optional(DefinitionOptions_d4b6) }),
+  update: rejects({ name: is.unicode, settings: KeyspaceSettings_a172, options: is.optional(ConditionalOptions_eac5) }),
   delete: rejects({ name: is.unicode, options: is.optional(DefinitionOptions_d4b6) }),
   replicas: rejects({ name: is.unicode, options: is.optional(CallOptions_1bec) }),
   repair: rejects({ name: is.unicode, options: is.optional(CallOptions_1bec) }),
@@ -1550,7 +1553,7 @@ export const INDEXES = {
   verify: rejects({ keyspace: is.unicode, name: is.unicode, options: is.optional(VerifyOptions_4a5b) }),
 };
 export const SCHEMAS = {
-  set: rejects({ keyspace: is.unicode, schema: REFINED['JsonSchema'], options: is.optional(SetSchemaOptions_eac5) }),
+  set: rejects({ keyspace: is.unicode, schema: REFINED['JsonSchema'], options: is.optional(ConditionalOptions_eac5) }),
   describe: rejects({ keyspace: is.unicode, options: is.optional(CallOptions_1bec) }),
   delete: rejects({ keyspace: is.unicode, options: is.optional(DefinitionOptions_d4b6) }),
   validate: rejects({ keyspace: is.unicode, options: is.optional(CallOptions_1bec) }),
@@ -1561,6 +1564,7 @@ export const ACCESS = {
   listKeys: rejects({ options: is.optional(CallOptions_1bec) }),
   rotateKey: rejects({ id: is.unicode, options: is.optional(Object_6335) }),
   revokeKey: rejects({ id: is.unicode, options: is.optional(CallOptions_1bec) }),
+  resumeKeys: rejects({ options: is.optional(CallOptions_1bec) }),
   usage: rejects({ query: is.optional(UsageQuery_8131), options: is.optional(CallOptions_1bec) }),
   issueDynamoDbCredential: rejects({ credential: is.optional(NewDynamoDbCredential_2fa0), options: is.optional(CallOptions_1bec) }),
   listDynamoDbCredentials: rejects({ options: is.optional(CallOptions_1bec) }),
@@ -1653,7 +1657,7 @@ export const DIRECT_KEYSPACES = {
   create: rejects({ name: is.unicode, settings: is.optional(KeyspaceSettings_a172), options: is.optional(DefinitionOptions_d4b6) }),
   list: rejects({ options: is.optional(DescribeOptions_8ed8) }),
   describe: rejects({ name: is.unicode, options: is.optional(DescribeOptions_8ed8) }),
-  update: rejects({ name: is.unicode, settings: KeyspaceSettings_a172, options: is.optional(DefinitionOptions_d4b6) }),
+  update: rejects({ name: is.unicode, settings: KeyspaceSettings_a172, options: is.optional(ConditionalOptions_eac5) }),
   delete: rejects({ name: is.unicode, options: is.optional(DefinitionOptions_d4b6) }),
   replicas: rejects({ name: is.unicode, options: is.optional(CallOptions_1bec) }),
   repair: rejects({ name: is.unicode, options: is.optional(CallOptions_1bec) }),
@@ -1670,7 +1674,7 @@ export const DIRECT_INDEXES = {
 };
 export const DIRECT_SCHEMAS = {
   settle: rejects({ options: is.optional(CallOptions_1bec) }),
-  set: rejects({ keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }), schema: REFINED['JsonSchema'], options: is.optional(SetSchemaOptions_eac5) }),
+  set: rejects({ keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }), schema: REFINED['JsonSchema'], options: is.optional(ConditionalOptions_eac5) }),
   describe: rejects({ keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }), options: is.optional(CallOptions_1bec) }),
   delete: rejects({ keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }), options: is.optional(DefinitionOptions_d4b6) }),
   validate: rejects({ keyspace: is.union({ string: is.unicode, number: REFINED['KeyspaceId'] }), options: is.optional(CallOptions_1bec) }),

@@ -41,6 +41,14 @@ export function writeCondition(ifMatch: string | undefined, ifNoneMatch: string 
   return { condition: Condition.revisionEquals, revision };
 }
 
+/** The version of a definition that `If-Match` names; 0: there must be none. @throws HoldfastError `HF_BAD_REQUEST` */
+export function readIfVersion(headers: { readonly 'if-match'?: string | undefined }): number | undefined {
+  const tag = headers['if-match'];
+  const version = tag === undefined ? undefined : parseRevision(tag.trim());
+  if (tag === undefined || version !== undefined) return version;
+  throw new HoldfastError('HF_BAD_REQUEST', { detail: 'If-Match must be one number in quotes' });
+}
+
 /** True when a read's `If-None-Match` names this revision or is `*`. */
 export function matchesEntityTag(ifNoneMatch: string, revision: number): boolean {
   if (ifNoneMatch.trim() === '*') return true;

@@ -124,6 +124,16 @@ describe('a repetition', () => {
     expect(await all(`SELECT n FROM ${name}`)).toEqual([{ n: 1 }, { n: 0 }, { n: 1 }]);
   });
 
+  it('is refused if it is atomic, and the first request has begun batches', async () => {
+    await create('begun', { a: { n: 0 }, b: { n: 0 } });
+    const request = withKey('UPDATE begun SET n = n + 1 WHERE TRUE');
+    await within(client.statements.page({ ...request, atomic: false, rowsMax: 1 }));
+    await expect(within(client.statements.page(request))).rejects.toMatchObject({
+      code: 'HF_IDEMPOTENCY_MISMATCH',
+    });
+    expect(await all('SELECT n FROM begun')).toEqual([{ n: 1 }, { n: 0 }]);
+  });
+
   it('does not change a row that has appeared since the statement matched nothing', async () => {
     await create('empty', {});
     const changes = ["_key = 'a'", 'n = 0'].map((where) => withKey(`UPDATE empty SET n = 1 WHERE ${where}`));

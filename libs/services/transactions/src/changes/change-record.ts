@@ -78,13 +78,23 @@ export class ChangeRecord implements Recorder {
   ): Promise<Committed | undefined> {
     if (this.#format6 === undefined) {
       const response = await this.#send(transaction, saved);
-      if (response?.succeeded === true)
-        return { revision: response.revision, ...splitResults(response.transaction().results) };
+      if (response?.succeeded === true) return this.#read(response);
       // Only format 6 records a failure.
       if (response?.replayed === false) return undefined;
       this.#format6 = new Format6Record(this.#access);
     }
     return saved && this.#format6.commit(transaction, saved);
+  }
+
+  #read(response: OpResult): Committed {
+    const committed = { revision: response.revision, ...splitResults(response.transaction().results) };
+    // Its cursor would make a client continue the batches, although this request must change all rows or none.
+    if (committed.saved?.changes?.atomic === false && this.#access.change.batchRows === undefined)
+      throw new HoldfastError('HF_IDEMPOTENCY_MISMATCH', {
+        detail:
+          'this key has begun the statement in batches: set atomic to false (--no-atomic) to continue it',
+      });
+    return committed;
   }
 
   /** Undefined if the statement has to continue in format 6. */

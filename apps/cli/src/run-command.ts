@@ -32,7 +32,7 @@ export async function runCommand(args: readonly string[], output: Output): Promi
       );
     if (SERVERS.has(args[0]))
       throw new UsageError(
-        `"holdfast ${args[0]}" needs the servers of the npm package holdfast, and this is only the command line. In a clone, build that package with "npm run package -- server", and install it as docs/operations/tls.md shows`,
+        `"holdfast ${args[0]}" needs the servers of the npm package holdfast, and this is only the command line. In a clone, build that package with "npm run package -- server", and install it as docs/operations/setup.md shows`,
       );
     const program = await createProgram(output, args[0]);
     program.hook('postAction', (_program, command) => finishOutput(command, output));

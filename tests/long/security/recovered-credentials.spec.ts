@@ -17,6 +17,7 @@ it('accepts no API key after a recovery until an administrator has repeated the 
     db.access.createKey({ tenant: 'shop', grants: [{ role: 'read', keyspace: 'default' }] });
   const [leaked, kept] = [await create(), await create()];
   await db.keyspace('default').set('a', 1);
+  await holdfast('dynamodb', 'env', '--token', kept.key);
   const [survivor, ...lost] = cluster.nodes;
   // The survivor has both keys once it is a part of the only majority.
   await cluster.end(lost[0], 'SIGTERM');
@@ -60,6 +61,7 @@ it('accepts no API key after a recovery until an administrator has repeated the 
   const findings = async () => JSON.stringify(await holdfast('doctor'));
   await eventually(findings).toContain('API keys are suspended');
 
+  expect(await db.access.listDynamoDbCredentials()).toHaveLength(1);
   await db.access.revokeKey(leaked.id);
   expect((await holdfast('api-key', 'resume')).out).toBe('resumed\n');
   await eventually(() => get(kept)).toBe('200 1');
@@ -67,4 +69,11 @@ it('accepts no API key after a recovery until an administrator has repeated the 
   expect(await db.access.resumeKeys()).toBe(false);
   expect((await holdfast('audit', 'list', '--action', 'api_key.resume')).out).toContain('root');
   await eventually(findings).not.toContain('API keys are suspended');
+
+  // Now it is a cluster of one node, which loses no member.
+  await eventually(async () => (await db.cluster.members()).length).toBe(1);
+  await cluster.end(survivor, 'SIGTERM');
+  expect((await holdfast('cluster', 'recover', '--yes', join(cluster.directory, survivor))).code).toBe(0);
+  await cluster.restart(survivor);
+  await eventually(() => get(kept)).toContain('holdfast api-key resume');
 });

@@ -137,8 +137,8 @@ const SUSPENDED_CREDENTIALS: Finding = {
   level: 'critical',
   title: 'API keys are suspended since a recovery',
   effect: 'Requests with API keys, temporary tokens, sessions and DynamoDB credentials fail.',
-  advice: 'Repeat the revocations and rotations that the recovery has lost, and then resume the keys.',
-  command: 'holdfast api-key resume',
+  advice:
+    'Repeat the revocations and rotations that the recovery has lost, and then run holdfast api-key resume.',
 };
 
 function recoveringFindings(reports: readonly NodeReport[]): readonly Finding[] {

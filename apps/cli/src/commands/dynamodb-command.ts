@@ -1,7 +1,13 @@
 import { quoteForShell } from '@holdfast/io';
 import { type Command, InvalidArgumentError } from 'commander';
 import { columns } from '../columns.ts';
-import { connectionOptions, type ConnectionOptions, openGateway, resolveHttpTarget } from '../connection.ts';
+import {
+  connectionOptions,
+  type ConnectionOptions,
+  openGateway,
+  resolveHttpTarget,
+  splitAddresses,
+} from '../connection.ts';
 import type { Output } from '../output.ts';
 
 /** The SDKs need a region, and Holdfast accepts any. */
@@ -71,7 +77,8 @@ async function printEnvironment(options: EnvOptions, output: Output): Promise<vo
   const target = resolveHttpTarget(options);
   await using gateway = await openGateway(options);
   const credentials = await gateway.access.issueDynamoDbCredential({ name: options.name });
-  const endpoint = `${target.url.replace(/\/$/, '')}/dynamodb`;
+  // The SDKs of AWS take one endpoint.
+  const endpoint = `${splitAddresses(target.url)[0].replace(/\/$/, '')}/dynamodb`;
   const region = process.env['AWS_REGION'] ?? process.env['AWS_DEFAULT_REGION'] ?? REGION_DEFAULT;
   const variables = {
     AWS_ENDPOINT_URL_DYNAMODB: endpoint,

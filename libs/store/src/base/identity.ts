@@ -93,6 +93,8 @@ export interface UnsafeRecovery {
 export interface AppliedRecovery extends UnsafeRecovery {
   /** The time of the first start after the recovery, as a revision; 0 until then. Those of the lost writes are lower. */
   readonly revision: number;
+  /** No other directory has survived, so the record of the members gets this very revision. 0.1.0 does not set it. */
+  readonly isAlone?: boolean;
 }
 
 /** The directory belongs to another node or cluster, or has a format that this release cannot read. The node must not start. */

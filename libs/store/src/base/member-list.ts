@@ -86,9 +86,11 @@ export class MemberList {
 
   /** The record of the members lacks the latest recovery, and so do the other records. */
   get isRecoveryPending(): boolean {
-    return (
-      this.#recovery?.lostNodes.some((node) => (this.record(node)?.state ?? 'leaving') !== 'leaving') === true
-    );
+    if (this.#recovery === undefined || this.#membership === undefined) return false;
+    const { isAlone, revision, lostNodes } = this.#recovery;
+    // A cluster of one node loses none.
+    if (isAlone === true) return (this.#membership.recoveredAt ?? 0) < revision;
+    return lostNodes.some((node) => (this.record(node)?.state ?? 'leaving') !== 'leaving');
   }
 
   /** The unique indexes with older records are rebuilt. */

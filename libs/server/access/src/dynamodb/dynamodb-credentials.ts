@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { digestToken } from '@holdfast/http';
 import { hasCode, HoldfastError, TTL_MS_MAX } from '@holdfast/wire';
-import type { PutOptions, SystemRecords } from '../cluster/system-records.ts';
+import { type PutOptions, SuspendedError, type SystemRecords } from '../cluster/system-records.ts';
 import { AccessDenied } from '../grants/access-denied.ts';
 import type { Caller } from '../grants/caller.ts';
 import type { Rewrapped, SecretHolder } from '../secrets/wrapped-secrets.ts';
@@ -178,10 +178,16 @@ export class DynamoDbCredentials implements SecretHolder {
     if (record.revokedAtMs !== undefined) return { ...record, state: 'revoked' };
     const secrets = this.ring.unwrap(record);
     if (secrets === undefined) return { ...record, state: 'unreadable' };
-    return {
-      ...record,
-      state: (await this.ring.findIssuer(record, secrets)) === undefined ? 'ended' : 'active',
-    };
+    try {
+      return {
+        ...record,
+        state: (await this.ring.findIssuer(record, secrets)) === undefined ? 'ended' : 'active',
+      };
+    } catch (error) {
+      // An administrator needs the list to find the revocations that a recovery has lost.
+      if (error instanceof SuspendedError) return { ...record, state: 'active' };
+      throw error;
+    }
   }
 
   async #find(id: string): Promise<Stored | undefined> {

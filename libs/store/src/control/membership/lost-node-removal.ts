@@ -27,7 +27,7 @@ import { RANGE_COUNTER_KEY } from '../split/range-ids.ts';
 const SKIPPED_IDS = 1000;
 
 interface Parts {
-  readonly memberList: Pick<MemberList, 'membership' | 'revision'>;
+  readonly memberList: Pick<MemberList, 'membership' | 'revision' | 'isRecoveryPending'>;
   readonly ranges: Pick<Ranges, 'get' | 'wake'>;
   readonly records: Pick<PlacementRecords, 'ranges' | 'isAt'>;
 }
@@ -54,7 +54,7 @@ export class LostNodeRemoval implements Service {
     const { membership, revision } = memberList;
     const meta = ranges.get(META_RANGE);
     if (meta?.isLeader !== true || membership === undefined || revision === this.#replaced) return;
-    if (!membership.nodes.some(({ id, state }) => lostNodes.includes(id) && state !== 'leaving')) return;
+    if (!memberList.isRecoveryPending) return;
     if (meta.applied.index < meta.raft.last || !records.isAt(meta.applied.index)) return;
     this.#replaced = revision;
     const waiter: WriteWaiter = {

@@ -75,7 +75,7 @@ export function applyRecovery(options: StoppedNodeOptions, plan: RecoveryPlan): 
     const { survivors, lostNodes, rangeIdMax, losses } = plan;
     await writeIdentity(disk, directory, { ...identity, isRecovering: true, losses });
     await rewriteRanges(storage, plan, identity.nodeId);
-    const recovery = { survivors, lostNodes, rangeIdMax, revision: 0 };
+    const recovery = { survivors, lostNodes, rangeIdMax, revision: 0, isAlone: survivors.length === 1 };
     await writeIdentity(disk, directory, {
       ...identity,
       isStale: false,

@@ -293,3 +293,10 @@ it('the audit log has changes, denials and accesses at the level that is set, fo
   expect(await read('&action=keyspace')).toEqual(['keyspace.update']);
   await succeed('audit verify');
 });
+
+it('gives the SDKs of AWS one endpoint of several gateways', async () => {
+  const urls = `${cluster.gatewayUrl},${new URL(cluster.gatewayUrl).host}`;
+  expect(JSON.parse(await succeed(`dynamodb env --json --url ${urls}`))).toMatchObject({
+    AWS_ENDPOINT_URL_DYNAMODB: `${cluster.gatewayUrl}/dynamodb`,
+  });
+});

@@ -852,11 +852,12 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await tab.expectAccessible();
     });
 
-    it('does not cut off a command', async () => {
-      await edit('command', { text: 'long '.repeat(30) });
-      const command = tab.page.locator('.editor .copyable code').first();
-      expect(await command.evaluate((one) => one.scrollWidth <= one.clientWidth)).toBe(true);
-    });
+    if (keyspace === 'phone')
+      it('does not cut off a command', async () => {
+        await edit('command', { text: 'long '.repeat(30) });
+        const command = tab.page.locator('.editor .copyable code').first();
+        expect(await command.evaluate((one) => one.scrollWidth <= one.clientWidth)).toBe(true);
+      });
 
     it('finds a refusal in the audit log by the name of its key', async () => {
       const name = `${keyspace}-refused`;

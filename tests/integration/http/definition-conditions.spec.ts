@@ -47,3 +47,12 @@ it('lets one of two simultaneous changes of a keyspace win', async () => {
   const winner = await race('PATCH', '', [{ key_bytes_max: 100 }, { key_bytes_max: 200 }], revision);
   expect(await request('GET', '?settings')).toEqual(winner);
 });
+
+it('passes on the version with which the command pauses a webhook', async () => {
+  const { webhooks } = await cluster.connect('http://');
+  const settings = { url: 'http://127.0.0.1:9/', paused: true };
+  const { version } = await webhooks.set('default', 'paused', settings);
+  const change = () => webhooks.set('default', 'paused', settings, { ifVersion: version });
+  await change();
+  await expect(change()).rejects.toMatchObject({ code: 'HF_PRECONDITION_FAILED' });
+});

@@ -95,9 +95,12 @@ export function addWebhookCommands(program: Command, output: Output): void {
       .action(async (queue: string, options: WebhookOptions & Pick<SetOptions, 'ownerKey'>) => {
         const { keyspace, ownerKey } = options;
         await using gateway = await openGateway(options);
-        const { url, format, timeoutMs, concurrency } = await gateway.webhooks.describe(keyspace, queue);
+        const { url, format, timeoutMs, concurrency, version } = await gateway.webhooks.describe(
+          keyspace,
+          queue,
+        );
         const settings = { url, format, timeoutMs, concurrency, ownerKey, paused: action === 'pause' };
-        report(await gateway.webhooks.set(keyspace, queue, settings), options);
+        report(await gateway.webhooks.set(keyspace, queue, settings, { ifVersion: version }), options);
       });
   }
 

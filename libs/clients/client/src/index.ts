@@ -17,7 +17,7 @@ export type {
   Usage,
   UsageQuery,
 } from './api/access.ts';
-export type { RotateOptions, Webhook, Webhooks, WebhookSettings } from './api/webhooks.ts';
+export type { RotateOptions, SetWebhookOptions, Webhook, Webhooks, WebhookSettings } from './api/webhooks.ts';
 export type {
   ApplyMigrationsOptions,
   ComparisonOptions,

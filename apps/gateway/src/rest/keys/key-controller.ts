@@ -1,5 +1,5 @@
 import { RequireToken } from '@holdfast/access';
-import { Endpoint, Resource, RouteOptions } from '@holdfast/http';
+import { Endpoint, Resource, RouteOptions, writeCondition } from '@holdfast/http';
 import { json, toJsonSchema, success } from '@holdfast/http/openapi';
 import { encodeSetChange, OpKind } from '@holdfast/wire';
 import { Controller, Delete, Get, Head, HttpCode, Patch, Post, Put, Req, Res } from '@nestjs/common';
@@ -19,7 +19,6 @@ import {
   WRITE_PROBLEMS,
 } from '../openapi/parts.ts';
 import { readDeadline, refuseCoordination, ttlMs, writeLevel } from '../../core/request-options.ts';
-import { writeCondition } from '@holdfast/http';
 import {
   ADDRESS,
   BINARY,

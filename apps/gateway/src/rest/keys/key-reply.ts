@@ -2,7 +2,7 @@ import type { IncomingHttpHeaders } from 'node:http';
 import type { Operation, OpResult } from '@holdfast/client';
 import { copyBytes, decodeInt64, EMPTY_BYTES, equalBytes } from '@holdfast/io';
 import { freeMemory } from '@holdfast/io-node';
-import { replyProblem } from '@holdfast/http';
+import { entityTag, matchesEntityTag, replyProblem } from '@holdfast/http';
 import {
   Consistency,
   findReturned,
@@ -13,7 +13,6 @@ import {
 } from '@holdfast/wire';
 import type { FastifyReply } from 'fastify';
 import { concurrentJson, contextFields } from './concurrent-values.ts';
-import { entityTag, matchesEntityTag } from '@holdfast/http';
 import { ReplySink } from '../../core/reply-sink.ts';
 import { CONSISTENCY_NAMES, wantsBase64 } from '../../core/request-options.ts';
 import { returnedMembers } from '../values/patch.ts';

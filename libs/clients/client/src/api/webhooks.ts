@@ -7,6 +7,11 @@ export interface WebhookSettings extends SetWebhookBody {}
 
 export interface Webhook extends GetWebhookResult {}
 
+export interface SetWebhookOptions extends CallOptions {
+  /** Fails with `HF_PRECONDITION_FAILED` unless the webhook has this `version`. @internal */
+  readonly ifVersion?: number | undefined;
+}
+
 export interface RotateOptions extends CallOptions, RotateWebhookSecretBody {}
 
 /**
@@ -31,11 +36,11 @@ export class Webhooks {
     keyspace: string,
     queue: string,
     settings: WebhookSettings,
-    options: CallOptions = {},
+    { ifVersion, ...options }: SetWebhookOptions = {},
   ): Promise<Webhook & { readonly secret?: string }> {
     const path = toPath(keyspace, queue);
     return this.#routes.ask(
-      { method: 'PUT', path, members: { ...settings }, recognizesCopies: true },
+      { method: 'PUT', path, members: { ...settings }, ifVersion, recognizesCopies: true },
       options,
     );
   }

@@ -28,6 +28,8 @@ export interface CoordinationRoute {
   readonly recognizesCopies?: true;
   /** A revision from before the call, which is sent with a retry after an unknown outcome: see `Operation.repeatedSince`. */
   readonly getSinceRevision?: () => number;
+  /** Sent as `If-Match`. */
+  readonly ifVersion?: number | undefined;
   readonly pool?: 'renewals';
   readonly canPipeline?: true;
 }
@@ -56,6 +58,7 @@ export class CoordinationRoutes {
     const { waitMs = 0, repetition, getSinceRevision } = route;
     const headers =
       repetition === 'recorded' || route.recognizesCopies === true ? this.#identify(options) : {};
+    if (route.ifVersion !== undefined) headers['if-match'] = `"${route.ifVersion}"`;
     return await this.#routes.send(
       {
         isWrite: route.method !== 'GET',

@@ -1016,6 +1016,11 @@ const WebhookSettings_aa1b = is.object({
   timeoutMs: is.number,
   url: is.unicode,
 }, 'url');
+const SetWebhookOptions_d676 = is.object({
+  deadlineMs: REFINED['CallOptions.deadlineMs'],
+  ifVersion: is.number,
+  signal: AbortSignalLike_a4c7,
+});
 const RotateOptions_7dd1 = is.object({
   deadlineMs: REFINED['CallOptions.deadlineMs'],
   overlapMs: is.number,
@@ -1572,7 +1577,7 @@ export const ACCESS = {
   rewrapSecrets: rejects({ options: is.optional(CallOptions_1bec) }),
 };
 export const WEBHOOKS = {
-  set: rejects({ keyspace: is.unicode, queue: is.unicode, settings: WebhookSettings_aa1b, options: is.optional(CallOptions_1bec) }),
+  set: rejects({ keyspace: is.unicode, queue: is.unicode, settings: WebhookSettings_aa1b, options: is.optional(SetWebhookOptions_d676) }),
   describe: rejects({ keyspace: is.unicode, queue: is.unicode, options: is.optional(CallOptions_1bec) }),
   list: rejects({ keyspace: is.unicode, options: is.optional(CallOptions_1bec) }),
   rotate: rejects({ keyspace: is.unicode, queue: is.unicode, options: is.optional(RotateOptions_7dd1) }),

@@ -621,6 +621,7 @@ async def test_administration(db: AsyncClient, keys: Keys) -> None:
     assert key.id in [each.id for each in await db.access.list_keys()]
     rotated = await db.access.rotate_key(key.id, overlap_seconds=60)
     assert (rotated.id, rotated.key != key.key, rotated.overlap_ends_at is None) == (key.id, True, False)
+    assert not await db.access.resume_keys()
     revoked = await db.access.revoke_key(key.id)
     assert (revoked.state, revoked.feeds) == ("revoked", [])
     assert (

@@ -145,6 +145,7 @@ const REQUESTS: Readonly<Record<Caller, Readonly<Record<string, object | null>>>
     'DELETE ~/webhooks/x': null,
     'POST /v1/keyspaces': { name: 'other' },
     'POST /v1/secrets/rewrap': null,
+    'POST /v1/api-keys/resume': null,
     'POST /v1/api-keys': { tenant: 'acme', grants: [] },
     'GET /v1/api-keys': null,
     'GET /v1/api-keys/0123456789abcdef': null,

@@ -91,7 +91,8 @@ export class ScheduledJobs {
     const schedule = await schedules.put(
       name,
       { cron, timeZone, body: JSON.stringify({ kind, parameters }) },
-      { owner: key.owner, ifVersion },
+      key.owner,
+      ifVersion,
     );
     this.#task.wake();
     return this.#describe(schedule);

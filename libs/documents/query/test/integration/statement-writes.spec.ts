@@ -65,7 +65,8 @@ it('an idempotency key belongs to one statement, whose outcome can be looked up'
   const request = { text, parameters: [], idempotencyKey: utf8('raise'), rowsMax: 1, atomic: false };
   await within(client.statements.page(request));
   expect(await within(client.operation('raise'))).toMatchObject({ kind: OpKind.query, succeeded: false });
-  for (let i = 0; i < 2; i++) expect(await within(change(text, 'raise'))).toMatchObject({ changed: 2 });
+  const inBatches = () => client.query(text, [], { idempotencyKey: 'raise', atomic: false }).changes();
+  for (let i = 0; i < 2; i++) expect(await within(inBatches())).toMatchObject({ changed: 2 });
   expect(await within(client.operation('raise'))).toMatchObject({ kind: OpKind.query, succeeded: true });
   const mismatch = { code: 'HF_IDEMPOTENCY_MISMATCH' };
   expect(await failure(change('UPDATE once SET n = 7 WHERE n > 0', 'raise'))).toMatchObject(mismatch);

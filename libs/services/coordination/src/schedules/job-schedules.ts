@@ -40,11 +40,12 @@ export class JobSchedules {
   async put(
     name: string,
     schedule: Pick<ScheduleDefinition, 'cron' | 'timeZone' | 'body'>,
-    options: { readonly owner: Owner; readonly ifVersion?: number | undefined },
+    owner: Owner,
+    ifVersion?: number,
   ): Promise<ScheduleInfo> {
     const keyspace = await this.#keyspaces.openInternal(JOBS_KEYSPACE, {});
     const request = { ...schedule, keyspace, name, queue: QUEUE.name, maxAttempts: ATTEMPTS_MAX };
-    return this.#schedules().put(request, new Call(this.#transport, options));
+    return this.#schedules().put(request, new Call(this.#transport, { owner, ifVersion }));
   }
 
   async get(name: string): Promise<ScheduleInfo | undefined> {

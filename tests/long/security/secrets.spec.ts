@@ -97,7 +97,7 @@ it('covers every operation that can return a secret', () => {
         (method.startsWith('p') && /Access|Webhooks/.test(tags.join())),
     );
   expect(new Set(operations.map(([, { operationId }]) => operationId))).toEqual(
-    new Set([...Object.keys(issued), 'rewrapSecrets', 'updateAuditSettings']),
+    new Set([...Object.keys(issued), 'resumeApiKeys', 'rewrapSecrets', 'updateAuditSettings']),
   );
 });
 

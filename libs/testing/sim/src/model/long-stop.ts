@@ -1,5 +1,6 @@
 import type { Client, FeedEvent } from '@holdfast/client';
 import { type Random, randomInteger, randomPick } from '@holdfast/io';
+import { hasCode } from '@holdfast/wire';
 import type { SimulatedCluster } from '../cluster/simulated-cluster.ts';
 import { FINAL_READ_MS, scenario, type Workload } from '../workloads/workload.ts';
 import { canonical } from './canonical.ts';
@@ -46,7 +47,13 @@ async function prepare(client: Client): Promise<void> {
 
 async function observe(client: Client): Promise<Record<string, unknown>> {
   const rows = client.keyspace<number>(KEYSPACE);
-  await rows.set('followed', 3, CALL);
+  try {
+    await rows.set('followed', 3, CALL);
+  } catch (error) {
+    // The stop has ended the connections to all nodes, and a call survives the loss of only a few.
+    if (!hasCode(error, 'HF_CONNECTION_LOST')) throw error;
+    if ((await rows.get('followed', CALL))?.value !== 3) await rows.set('followed', 3, CALL);
+  }
   const found: Record<string, unknown> = {};
   for (const name of Object.keys(FEEDS)) {
     const values: unknown[] = [];

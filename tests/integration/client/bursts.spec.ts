@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream';
-import { setImmediate as turn } from 'node:timers/promises';
+import { setImmediate as turn, setTimeout as delay } from 'node:timers/promises';
 import { BatchError, type Client } from '@holdfast/client';
 import { DirectClient } from '@holdfast/client/direct';
 import { open } from '@holdfast/client/http';
@@ -12,6 +12,7 @@ import { serveClient } from '../../../apps/gateway/src/serve-client.ts';
 
 /** The node receives so many bytes in a millisecond, so two megabytes take longer than a deadline. */
 const BYTES_PER_MS = 300;
+const STEP_MS = 2;
 
 interface SlowCluster {
   readonly db: Client;
@@ -44,14 +45,15 @@ async function start(way: string, settings = {}): Promise<SlowCluster> {
     await db.close();
     await gateway.close();
   });
-  // The sockets are real, so each step of simulated time is followed by a turn of the event loop.
+  // The sockets are real, so each step of simulated time is followed by a turn of the event loop. While the cluster has no work, the
+  // requests are in those sockets, and simulated time must not outrun real time: a delayed segment would use up a whole deadline.
   const run: SlowCluster['run'] = async (work) => {
     const state = { isOver: false };
     const end = (): boolean => (state.isOver = true);
     work.then(end, end);
     while (!state.isOver) {
-      await cluster.pass(2);
-      await turn();
+      await cluster.pass(STEP_MS);
+      await (direct.pendingOps > 0 ? turn() : delay(STEP_MS));
     }
     return work;
   };

@@ -1,3 +1,5 @@
+import { HoldfastError } from '@holdfast/wire';
+
 /** What data nodes and restores need to know of API keys, which own schedules. */
 
 /** The system record of an API key is under this prefix, followed by its id. */
@@ -17,4 +19,17 @@ export interface ApiKeyValidity {
 /** Whether the id of a principal is that of an API key. No other kind of id is hexadecimal. */
 export function isApiKeyId(id: string): boolean {
   return /^[0-9a-f]+$/.test(id);
+}
+
+/** A stored credential may have lost its revocation in a recovery. It has not ended, so what it owns only waits. */
+export class SuspendedError extends HoldfastError {
+  constructor() {
+    super('HF_UNAVAILABLE', {
+      detail:
+        'stored credentials are suspended, because a recovery of the cluster can have lost revocations: an administrator must check them, and run holdfast api-key resume',
+      outcome: 'not_applied',
+      // Beyond usual deadlines, so that clients report this error.
+      retryAfterMs: 30_000,
+    });
+  }
 }

@@ -1,4 +1,10 @@
-export { API_KEY_PREFIX, CREDENTIAL_SUSPENSION_KEY, type ApiKeyValidity, isApiKeyId } from './api-key.ts';
+export {
+  API_KEY_PREFIX,
+  CREDENTIAL_SUSPENSION_KEY,
+  type ApiKeyValidity,
+  isApiKeyId,
+  SuspendedError,
+} from './api-key.ts';
 export { LOG_SHIPPED_KEY } from './backup-state.ts';
 export {
   awaitsRecovery,

@@ -80,7 +80,6 @@ export {
   type RecordsChange,
   type SystemRecord,
   SystemRecords,
-  SuspendedError,
 } from './cluster/system-records.ts';
 export { newTokenSchema } from './temporary/temporary-token.ts';
 export { TemporaryTokens } from './temporary/temporary-tokens.ts';

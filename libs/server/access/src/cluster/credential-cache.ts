@@ -1,6 +1,7 @@
+import { SuspendedError } from '@holdfast/catalog';
 import { type Clock, LruMap } from '@holdfast/io';
 import { hasCode, HoldfastError } from '@holdfast/wire';
-import { LOOKUPS_MAX, SuspendedError } from './system-records.ts';
+import { LOOKUPS_MAX } from './system-records.ts';
 
 /** An older entry is read again before it is used, so a revoked credential works at most this long, in milliseconds. */
 export const CREDENTIAL_FRESH_MS = 5000;

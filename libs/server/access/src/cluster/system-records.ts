@@ -1,4 +1,4 @@
-import { CREDENTIAL_SUSPENSION_KEY } from '@holdfast/catalog';
+import { CREDENTIAL_SUSPENSION_KEY, SuspendedError } from '@holdfast/catalog';
 import { readInterval, type RequestedCheck, type RequestedStep } from '@holdfast/client';
 import type { DirectClient } from '@holdfast/client/direct';
 import { EMPTY_BYTES, keyspaceId, prefixEnd, utf8 } from '@holdfast/io';
@@ -53,19 +53,6 @@ const WITHOUT_QUORUM: ReadonlySet<ErrorCode> = new Set<ErrorCode>([
 ]);
 /** After such an error, no request waits for a majority for this time, in milliseconds. */
 const WITHOUT_QUORUM_MS = 5000;
-
-/** A stored credential may have lost its revocation in a recovery. It has not ended, so what it owns only waits. */
-export class SuspendedError extends HoldfastError {
-  constructor() {
-    super('HF_UNAVAILABLE', {
-      detail:
-        'stored credentials are suspended, because a recovery of the cluster can have lost revocations: an administrator must check them, and run holdfast api-key resume',
-      outcome: 'not_applied',
-      // Beyond usual deadlines, so that clients report this error.
-      retryAfterMs: 30_000,
-    });
-  }
-}
 
 /** JSON records in the system keyspace, by text keys. */
 export class SystemRecords {

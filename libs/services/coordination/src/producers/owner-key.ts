@@ -1,8 +1,10 @@
 import {
   API_KEY_PREFIX,
   type ApiKeyValidity,
+  CREDENTIAL_SUSPENSION_KEY,
   isApiKeyId,
   type Owner,
+  SuspendedError,
   SYSTEM_KEYSPACE_ID,
 } from '@holdfast/catalog';
 import type { KeyspaceId } from '@holdfast/io';
@@ -32,6 +34,13 @@ export async function findKeyEnd(
   if (key === undefined) return { atMs: 0, reason: 'its API key does not exist' };
   if (key.revokedAtMs !== undefined) return { atMs: 0, reason: 'its API key was revoked' };
   return { atMs: key.expiresAtMs ?? Number.POSITIVE_INFINITY, reason: 'its API key has expired' };
+}
+
+/** A run that fails is repeated, so a producer waits as long as this throws. @throws SuspendedError */
+export async function refuseSuspendedKey(owner: Owner | undefined, call: Call): Promise<void> {
+  if (owner === undefined || !isApiKeyId(owner.id)) return;
+  const place = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: CREDENTIAL_SUSPENSION_KEY };
+  if ((await call.read(place)) !== undefined) throw new SuspendedError();
 }
 
 /** Why a producer is stopped that has returned with a deleted keyspace. */

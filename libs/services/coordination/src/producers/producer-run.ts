@@ -7,7 +7,7 @@ import { QueueWriter } from '../queues/queue-writer.ts';
 import type { Queues } from '../queues/queues.ts';
 import { Call } from '../rows/call.ts';
 import { Draft } from '../rows/draft.ts';
-import { draftPause, findKeyEnd } from './owner-key.ts';
+import { draftPause, findKeyEnd, refuseSuspendedKey } from './owner-key.ts';
 import { type ProducerId, type ProducerRecord, type ProgressRow, toEntry, toRows } from './producer-rows.ts';
 
 /** A continuous run reads the API key of its owner at most so often, in milliseconds. */
@@ -107,16 +107,22 @@ export class ProducerRun<Definition, Checkpoint> {
     return this.#commit({ checkpoint }, batch, draft);
   }
 
-  /** Pauses the producer if the API key of its owner has ended. Call it before each commit. @throws Superseded in that case */
+  /**
+   * Pauses the producer if the API key of its owner has ended. Call it before each commit.
+   * @throws Superseded in that case
+   * @throws SuspendedError
+   */
   async checkOwner(): Promise<void> {
     const monotonicMs = this.transport.clock.monotonicMs();
     if (monotonicMs < this.#nextOwnerCheckMs) return;
     const { atMs, reason } = await findKeyEnd(this.record.owner, this.call());
     const endsAtMs = this.#beganMs + atMs - this.nowMs;
+    if (monotonicMs >= endsAtMs) {
+      await this.call().commit(draftPause(this.id, this.record, reason));
+      throw new Superseded();
+    }
+    await refuseSuspendedKey(this.record.owner, this.call());
     this.#nextOwnerCheckMs = Math.min(monotonicMs + OWNER_CHECK_MS, endsAtMs);
-    if (monotonicMs < endsAtMs) return;
-    await this.call().commit(draftPause(this.id, this.record, reason));
-    throw new Superseded();
   }
 
   /** Stops the producer at its last checkpoint, until a request gives it a new one. The source then returns. @throws Superseded */

@@ -1,5 +1,5 @@
 import { hasCode } from '@holdfast/wire';
-import { findKeyEnd } from '../producers/owner-key.ts';
+import { findKeyEnd, refuseSuspendedKey } from '../producers/owner-key.ts';
 import type { ProducerRun, ProducerSource } from '../producers/producer-run.ts';
 import { readTiming } from './cron.ts';
 import { type ScheduleCheckpoint, type StoredSchedule, takeOccurrences } from './occurrences.ts';
@@ -33,6 +33,7 @@ async function enqueueDue(run: Run): Promise<number> {
   const before = readCheckpoint(record);
   if (before.paused === true) return Number.POSITIVE_INFINITY;
   if (before.nextAtMs > nowMs) return before.nextAtMs;
+  await refuseSuspendedKey(record.owner, run.call());
   const { cron, timeZone, queue } = record.definition;
   const { occurrences, checkpoint } = takeOccurrences(
     readTiming(cron, timeZone),

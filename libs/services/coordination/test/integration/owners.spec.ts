@@ -2,6 +2,7 @@
 import {
   API_KEY_PREFIX,
   type ApiKeyValidity,
+  CREDENTIAL_SUSPENSION_KEY,
   type Owner,
   PRODUCERS_KEYSPACE,
   SYSTEM_KEYSPACE_ID,
@@ -167,6 +168,32 @@ describe('a feed of an API key', () => {
     }),
   );
 });
+
+it('lets the feeds and schedules of API keys wait while those are suspended', () =>
+  inCluster(async (db, world) => {
+    const suspension = { keyspace: SYSTEM_KEYSPACE_ID as KeyspaceId, key: utf8(CREDENTIAL_SUSPENSION_KEY) };
+    const findFilled = async (): Promise<string[]> => {
+      await world.sleep(8000);
+      const names = ['feed-ada', 'feed-bea', 'schedule-ada', 'schedule-bea'];
+      const stats = await Promise.all(names.map((name) => db.queue(name).stats()));
+      return names.filter((_, i) => stats[i].waiting > 0);
+    };
+    await db.execute({ kind: OpKind.put, ...suspension, value: utf8('{}') });
+    for (const owner of [ADA, BEA]) {
+      await putKey(db, owner, {});
+      const place = { keyspace: 'default', name: owner.id };
+      await db.coordination.putFeed({ ...place, queue: `feed-${owner.id}` }, { owner });
+      await db.coordination.putSchedule(
+        { ...place, cron: '@every 1s', queue: `schedule-${owner.id}` },
+        { owner },
+      );
+    }
+    await db.keyspace('default').set('k', 1);
+    expect(await findFilled()).toEqual([]);
+    await putKey(db, BEA, { revokedAtMs: 1 });
+    await db.execute({ kind: OpKind.delete, ...suspension });
+    expect(await findFilled()).toEqual(['feed-ada', 'schedule-ada']);
+  }));
 
 describe('the queue of a feed', () => {
   it('has no earlier message, stops its schedules, and is free after the last feed', () =>

@@ -95,6 +95,11 @@ export async function runInBatches<T>(run: BatchRun<T>): Promise<BatchProgress> 
   return progress;
 }
 
+interface EvaluatedBatch {
+  readonly batch: Batch;
+  readonly effects: TransactionEffects;
+}
+
 /** Chooses intervals of keys, and commits what the coordinator of the statement returns for them (ADR 0173). */
 class Batches<T> {
   readonly #run: BatchRun<T>;
@@ -104,6 +109,10 @@ class Batches<T> {
   readonly #loop: ConflictLoop;
   /** See {@link BatchProgress.total}. Undefined until this run divides the statement. */
   #total: number | undefined;
+  /** The batch that was read while the last one was committed. Its checks fail if that one has changed what it has read. */
+  #next: EvaluatedBatch | undefined;
+  /** False once such a batch has failed, because the later ones would probably be read twice too. */
+  #readsAhead = true;
 
   constructor(run: BatchRun<T>) {
     this.#run = run;
@@ -125,13 +134,20 @@ class Batches<T> {
   ): Promise<BatchEnding<BatchProgress>> {
     this.#run.checkStop();
     let [progress, batch] = [committed, WHOLE];
+    const early = this.#next;
+    this.#next = undefined;
     try {
       if (history.attempt > 1 || committed === undefined) progress = await this.#readProgress();
       if (progress?.next === null) return { result: progress };
-      batch = await this.#findBatch(progress);
-      return { result: await this.#change(progress, batch, isInRanges) };
+      batch = early?.batch ?? (await this.#findBatch(progress));
+      const effects = early?.effects ?? (await this.#evaluate(progress, batch, isInRanges));
+      return { result: await this.#change(progress, batch, effects, isInRanges) };
     } catch (cause) {
       if (!(cause instanceof HoldfastError) || history.attempt > ATTEMPTS_MAX) throw cause;
+      if (early !== undefined) {
+        this.#readsAhead = false;
+        return { conflict: { cause, remedy: 'avoided' } };
+      }
       const isTransient = cause.retryable || cause.outcome !== 'not_applied' || cause.code === 'HF_COMPACTED';
       // Rows can fail because this batch has been committed meanwhile, by another worker or by an attempt without a response.
       if (isTransient || (await this.#readProgress())?.next !== progress?.next)
@@ -161,35 +177,54 @@ class Batches<T> {
     return this.#finder.find(divisibleBy, fromBase64(progress?.next ?? ''), keys);
   }
 
-  async #change(
+  #evaluate(
     before: BatchProgress | undefined,
     batch: Batch,
     readCommitted: boolean,
-  ): Promise<BatchProgress> {
-    const { next, changed = 0, scanned = 0, pinned } = before ?? {};
-    const interval = { start: fromBase64(next ?? ''), end: batch.end ?? EMPTY_BYTES };
+  ): Promise<TransactionEffects> {
+    const interval = { start: fromBase64(before?.next ?? ''), end: batch.end ?? EMPTY_BYTES };
     // Other writes wait for a transaction, so it stays small if it can.
     const isDivisible = this.#outline.divisibleBy !== undefined && batch.keys !== 1;
     const changedRowsMax = isDivisible ? BATCH_ROWS_MAX : undefined;
-    const effects = await evaluate(this.#run, {
+    return evaluate(this.#run, {
       writes: [],
       interval,
       readCommitted,
-      pinned,
+      pinned: before?.pinned,
       changedRowsMax,
     });
+  }
+
+  async #change(
+    before: BatchProgress | undefined,
+    batch: Batch,
+    effects: TransactionEffects,
+    readCommitted: boolean,
+  ): Promise<BatchProgress> {
     await this.#run.beforeCommit?.();
     const progress: BatchProgress = {
       next: batch.end === undefined ? null : base64Url(batch.end),
-      changed: changed + effects.writes.length,
-      scanned: scanned + batch.keys,
+      changed: (before?.changed ?? 0) + effects.writes.length,
+      scanned: (before?.scanned ?? 0) + batch.keys,
       total: this.#total ?? 0,
       pinned: effects.pinned,
     };
-    await this.#commit(progress, effects, readCommitted);
+    // A batch that could not be read ahead is read in its turn, and reports its error then.
+    const [commit, next] = await Promise.allSettled([
+      this.#commit(progress, effects, readCommitted),
+      this.#readAhead(progress),
+    ]);
+    if (commit.status === 'rejected') throw commit.reason;
+    this.#next = next.status === 'fulfilled' ? next.value : undefined;
     this.#size.onCommit(effects.writes.length);
     this.#run.onProgress(progress);
     return progress;
+  }
+
+  async #readAhead(progress: BatchProgress): Promise<EvaluatedBatch | undefined> {
+    if (!this.#readsAhead || progress.next === null) return undefined;
+    const batch = await this.#findBatch(progress);
+    return { batch, effects: await this.#evaluate(progress, batch, false) };
   }
 
   async #commit(progress: BatchProgress, effects: Effects, readCommitted: boolean): Promise<void> {

@@ -63,3 +63,55 @@ it.each([
   };
   await cluster.settle(run(), 600_000);
 });
+
+it.each([
+  { tags: 'wxyz', copied: 'abcd', commits: 4 },
+  // The first batch takes a value that the second one has found free.
+  { tags: 'xxyy', copied: 'ac', commits: 5 },
+])(
+  'reads the next batch during a commit while that helps, with the unique values $tags',
+  async ({ tags, copied, commits }) => {
+    const cluster = new SimulatedCluster({ nodes: 1 }).startAll();
+    const client = cluster.connect(0);
+    const { clock } = cluster.addClientMachine(9);
+    for (const name of ['source', 'copy']) await cluster.settle(client.keyspaces.create(name));
+    await cluster.settle(client.query('CREATE UNIQUE INDEX by_tag ON copy (tag)').all(), 60_000);
+    await cluster.settle(
+      client.keyspace('source').setMany(['a', 'b', 'c', 'd'].map((key, i) => [key, { tag: tags[i] }])),
+    );
+    const events: string[] = [];
+    const checkpoint = new Checkpoint<BatchProgress>(client, 'default', 'checkpoint');
+    const run = runInBatches<BatchProgress>({
+      client: {
+        execute: (operation) => client.execute(operation),
+        statements: {
+          page(request) {
+            if (request.transaction !== undefined) events.push('read');
+            return client.statements.page(request);
+          },
+        },
+      },
+      clock,
+      random: new Prng(1),
+      text: 'INSERT INTO copy (_key, tag) SELECT _key, tag FROM source ON CONFLICT DO NOTHING',
+      parameters: [],
+      keysMax: 1,
+      checkpoint: {
+        read: () => checkpoint.read(),
+        // In simulated time, so the read of the next batch ends first.
+        write: (...parts) =>
+          new Promise<void>((resolve) => clock.schedule(500, resolve)).then(() => checkpoint.write(...parts)),
+      },
+      readProgress: (row) => row,
+      toRow: (progress) => progress,
+      checkStop: () => undefined,
+      beforeCommit: () => Promise.resolve(void events.push('commit')),
+      onProgress: () => void events.push('done'),
+    });
+    expect(await cluster.settle(run, 60_000)).toMatchObject({ next: null, changed: copied.length });
+    const rows = await cluster.settle(Array.fromAsync(client.keyspace('copy').scan()));
+    expect(rows.map(({ key }) => key).join('')).toBe(copied);
+    expect(events.slice(0, 5)).toEqual(['read', 'commit', 'read', 'done', 'commit']);
+    expect(events.filter((event) => event === 'commit')).toHaveLength(commits);
+  },
+);

@@ -539,8 +539,10 @@ async def test_concurrent_calls_share_requests(name: str, proxy: Proxy, pipelini
         keys = db.keyspace("default")
         await asyncio.gather(*(keys.set(f"{name}/{n}", value) for n, value in enumerate(values)))
         *items, absent = await asyncio.gather(*(keys.get(f"{name}/{n}") for n in range(21)))
+        scans = await asyncio.gather(*(keys.scan(prefix=f"{name}/1{n}").all() for n in range(10)))
     assert ([item and item.value for item in items], absent) == (values, None)
-    assert b"".join(sent).count(b" HTTP/1.1\r\n") == (2 if pipelining else 41)
+    assert [row.value for rows in scans for row in rows] == values[10:]
+    assert b"".join(sent).count(b" HTTP/1.1\r\n") == (3 if pipelining else 51)
 
 
 @pytest.mark.anyio

@@ -4,7 +4,7 @@ import json
 import math
 import re
 from codecs import BOM_UTF8
-from collections.abc import Callable
+from collections.abc import Callable, Iterable
 from contextlib import suppress
 from dataclasses import dataclass, replace
 from decimal import Decimal, InvalidOperation
@@ -190,11 +190,24 @@ def _integer_or_infinity(text: str) -> float:
 
 def check_finite(value: Any, subject: str) -> None:
     """Rejects a stored value that was parsed as a part of a response, if a number has overflowed."""
-    if isinstance(value, float) and not math.isfinite(value):
+    if has_overflowed((value,)):
         raise stored_value_error(f"{subject} has a number that is too large for Python")
-    if isinstance(value, dict | list):
-        for part in value.values() if isinstance(value, dict) else value:
-            check_finite(part, subject)
+
+
+def has_overflowed(values: Iterable[Any]) -> bool:
+    # This runs for each row of a page, so a string or an integer costs no call.
+    for value in values:
+        kind = type(value)
+        if kind is str or kind is int:
+            continue
+        if isinstance(value, float):
+            if not math.isfinite(value):
+                return True
+        elif isinstance(value, dict | list) and has_overflowed(
+            value.values() if isinstance(value, dict) else value
+        ):
+            return True
+    return False
 
 
 def encode_value[T](codec: Codec[T], value: T) -> bytes:

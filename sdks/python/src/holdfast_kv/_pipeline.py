@@ -28,6 +28,7 @@ _REFUSED_MS, _FAILED_MS = 60_000, 1000
 _ROUTE = re.compile(
     r"/v1/(transactions|query|keyspaces/[^/]+/(keys/[^:]+(:increment)?|queues/.+:(enqueue|acknowledge)))"
 )
+_LISTING = re.compile(r"/v1/keyspaces/[^/]+/keys")
 # Follows the header fields of a response whose body is JSON. Within them, quotes are escaped.
 _VALUE_MEMBER = b'},"value":'
 
@@ -63,15 +64,13 @@ class Pipelines:
 
     def observe(self, request: Request, response: HttpResponse) -> None:
         """Call this for every response, with or without a pipeline."""
-        if _ROUTE.fullmatch(request.path):
+        if _can_share(request):
             self._average_bytes += _SMOOTHING * (len(response.content) - self._average_bytes)
 
     async def send(self, request: Request, sent: HttpRequest) -> HttpResponse | None:
         """Returns None if the caller must send the request alone. Raises `ExchangeError`."""
         if (
-            request.kind == "unrepeatable"
-            or request.method == "HEAD"
-            or not _ROUTE.fullmatch(request.path)
+            not _can_share(request)
             or max(len(sent.body or b""), self._average_bytes) > _BODY_BYTES_MAX
             or now_ms() < self._paused_until_ms
         ):
@@ -152,6 +151,15 @@ class Pipelines:
         for response in pipeline.responses:
             if not response.done():
                 response.set_result(None if is_refused else whole)
+
+
+def _can_share(request: Request) -> bool:
+    if _LISTING.fullmatch(request.path):
+        # Later pages are likely to be large, and would delay the other lines.
+        return request.method == "GET" and "cursor" not in request.query
+    return (
+        request.kind != "unrepeatable" and request.method != "HEAD" and bool(_ROUTE.fullmatch(request.path))
+    )
 
 
 def _is_refusal(response: HttpResponse) -> bool:

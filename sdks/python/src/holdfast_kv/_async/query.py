@@ -5,7 +5,7 @@ from collections.abc import AsyncIterator, Sequence
 from typing import Any
 
 from .. import _shapes as shapes
-from .._codecs import check_finite, readable, to_model
+from .._codecs import check_finite, has_overflowed, readable, to_model
 from .._errors import HoldfastError, bad_request
 from .._model_fields import load_row
 from .._protocol import PAGE_ROWS_MAX, Request, positive, present, with_read_options
@@ -37,7 +37,8 @@ def _statement(text: str, parameters: Sequence[Any]) -> dict[str, Any]:
 
 def check_numbers(rows: list[dict[str, Any]]) -> None:
     for row in rows:
-        check_finite(row, _subject(row))
+        if has_overflowed(row.values()):
+            check_finite(row, _subject(row))
 
 
 def _subject(row: dict[str, Any]) -> str:

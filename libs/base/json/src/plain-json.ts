@@ -3,7 +3,7 @@ import { Char, JSON_DEPTH_MAX, skipColon, skipPlain, skipSpace, skipValue } from
 
 /** The members of an object and of those around it that are compared. More would take quadratic time. */
 const NAMES_MAX = 128;
-const [TAB, LINE_FEED, CARRIAGE_RETURN] = [0x09, 0x0a, 0x0d];
+const [TAB, CARRIAGE_RETURN] = [0x09, 0x0d];
 const SHORT_BYTES_MAX = 4096;
 const [FNV_OFFSET, FNV_PRIME] = [0x811c9dc5 | 0, 0x01000193];
 const FAILED = -1;
@@ -21,8 +21,11 @@ export function isPlainJson(bytes: Uint8Array): boolean {
   const { length } = bytes;
   const end = skipDistinct(bytes, skipSpace(bytes, 0, length), length, 0);
   if (end < 0 || skipSpace(bytes, end, length) < length) return false;
-  if (length > SHORT_BYTES_MAX)
-    return !bytes.includes(LINE_FEED) && !bytes.includes(CARRIAGE_RETURN) && decodeUtf8(bytes) !== undefined;
+  if (length > SHORT_BYTES_MAX) {
+    // A string is searched several times as fast as a typed array.
+    const text = decodeUtf8(bytes);
+    return text !== undefined && !text.includes('\n') && !text.includes('\r');
+  }
   // For a typical document, this loop is faster than three native calls.
   let bits = 0;
   for (let i = 0; i < length; i++) {

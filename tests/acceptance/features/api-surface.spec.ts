@@ -30,8 +30,10 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
     /^(\w+(Lease|Lock|Election|Leadership|Messages?|Queues?|QueueSchedules?|RateLimit)|campaign|resign)\b|[ .](Holdfast-(Fence|Lease|Acknowledges)|lease|fences?|enqueue|acknowledge|cancel|reschedule)\b/,
   'schemas: other runs of the model change them, and they have tests of their own':
     /^(\w+Schema|listViolations)\b/,
-  'lists of statements: other runs of the model send them, and they have tests of their own':
-    /^executeStatements\b/,
+  'lists of statements and batches of rows: other runs of the model send them, and they have tests of their own':
+    /^(executeStatements|putKeys)\b/,
+  'sent only for times and decimals, which have tests of their own': /[ .]parameter_types$/,
+  'sent only from the third batch of a change on': /^query Holdfast-Read-Ahead$/,
   'change feeds: other runs of the model consume them, and they have tests of their own': /^\w+Feeds?\b/,
   'sent only for concurrent calls, as in the last test of this file': /^executePipeline\b/,
   'another spelling of an option that is generated': new RegExp(
@@ -40,12 +42,13 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
       '^(getKey|headKey|listKeys|executeBatch|query) at$',
       '^watchKeys (prefix|Last-Event-ID)$',
       '^executeBatch (Idempotency-Key|revision|operations\\.(key|value|text))$',
-      '^executeTransaction \\w+\\.(key|value|text)$',
+      '^executeTransaction (\\w+\\.(value|text)|(checks|else)\\.key_base64url)$',
     ].join('|'),
   ),
   'the client library has no way to send it':
-    /^(getKey|headKey) If-None-Match$|^executeBatch operations\.(if_exists|return)$|^query Holdfast-Idempotency-Window$/,
-  'the operations of a JSON Patch, which the proxy does not read': /^patchKey (op|path|from|value|known)$/,
+    /^(getKey|headKey) If-None-Match$|^executeBatch operations\.(if_exists|return)$|^query Holdfast-Idempotency-Window$|^updateKeyspace If-Match$/,
+  'the operations of a JSON Patch, which the proxy does not read':
+    /^patchKey (op|path|from|value|known|definitions|carried|partial)$/,
   'sent only for the zod or pydantic model of a client, which has tests of its own':
     /^(putKey |execute(Batch|Transaction) \w+\.)patch$/,
   'sent only with a retry, so only in runs with faults':

@@ -75,7 +75,7 @@ describe('in a terminal', skipIf(!hasScript, 'needs script of util-linux'), () =
   });
 
   it('deletes a keyspace only after its name is typed', async () => {
-    expect((await inTerminal('keyspace delete terminal', 'y\n')).output).toContain('nothing was deleted');
+    expect((await inTerminal('keyspace delete terminal', 'y\n')).output).toContain('nothing was changed');
     expect((await holdfast('keyspace', 'describe', 'terminal')).code).toBe(0);
     await inTerminal('keyspace delete terminal', 'terminal\n');
     expect((await holdfast('keyspace', 'describe', 'terminal')).code).toBe(3);

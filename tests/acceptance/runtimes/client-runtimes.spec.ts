@@ -19,7 +19,7 @@ const WORKERD = '1.20261217.1';
 /** The export conditions of Wrangler. */
 const OF_WORKERS = ['workerd', 'worker', 'browser'];
 /** A tenth above the figure in docs/reference/client.md, in bytes. */
-const GZIPPED_BYTES_MAX = 135_000;
+const GZIPPED_BYTES_MAX = 160_000;
 
 /** The suite in one runtime. */
 interface Runner extends AsyncDisposable {

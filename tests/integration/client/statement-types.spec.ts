@@ -52,6 +52,14 @@ describe.each(WAYS)('types of statements through %s', (way) => {
       expect(await rows.atomic().check(key, { where }).set('mark', 1).commit()).toMatchObject({ committed });
     const writes = [
       (key) => rows.update(key, { seen: true }, { where }),
+      (key) => rows.set(key, ROWS[0][1], { where }),
+      (key) =>
+        db
+          .batch()
+          .set(rows, key, ROWS[0][1], { where })
+          .get(rows, 'mark')
+          .send()
+          .catch((error) => Promise.reject(error.results[0])),
       (key) => rows.delete(key, { where }),
     ];
     for (const write of writes) {

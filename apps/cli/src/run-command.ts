@@ -11,8 +11,15 @@ const READS = new Set(
     ' ',
   ),
 );
-/** Changes that are of no use without their output: the secret of a key, and the receipts of messages. */
-const OUTPUT_NEEDED = new Set(['api-key create', 'queue receive', 'webhook set', 'webhook rotate']);
+/** Changes that are of no use without their output: secrets, and the receipts of messages. */
+const OUTPUT_NEEDED = new Set([
+  'api-key create',
+  'api-key rotate',
+  'dynamodb env',
+  'queue receive',
+  'webhook set',
+  'webhook rotate',
+]);
 /** The package `holdfast` runs these itself, and passes only the other commands on to this program. */
 const SERVERS = new Set(['start', 'run', 'data-node', 'pod', 'gateway', 'admin']);
 

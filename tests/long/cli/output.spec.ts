@@ -45,6 +45,16 @@ it('reports that other changes were applied when their result cannot be printed'
   expect(await runWithClosedOutput('queue', 'stats', ...queue)).toMatchObject({ code: 0, err: '' });
 });
 
+it('fails when a new secret cannot be printed', async () => {
+  const create = ['api-key', 'create', '--tenant', 'shop', '--grant', 'read:unprinted', '--json'];
+  const { id } = JSON.parse((await holdfast(...create)).out);
+  for (const args of [create, ['api-key', 'rotate', id], ['dynamodb', 'env']])
+    expect(await runWithClosedOutput(...args), args[1]).toMatchObject({
+      code: 1,
+      err: expect.stringContaining('the command was carried out'),
+    });
+});
+
 it('writes the plan of EXPLAIN in the requested format', async () => {
   const explain = async (...options: readonly string[]): Promise<unknown> =>
     JSON.parse((await holdfast('query', 'EXPLAIN SELECT * FROM unprinted', ...options)).out);

@@ -16,6 +16,7 @@ it.each([
     'Keys from the start of the records of the cluster to the end of the records of the cluster',
   ],
   [at(2, 'a'), at(5, 'b'), 'Keys from "a" in keyspace big to "b" in keyspace shop'],
+  [at(0), at(5, 'b'), 'to "b" in keyspace shop, including all of keyspace big'],
   [at(2, 'a'), at(3), 'Keys from "a" in keyspace big to the end of keyspace big'],
   [at(2, 'a'), at(5), 'Keys from "a" in keyspace big to the end of keyspace big'],
   [at(3, 'a'), 'ff', 'Keys from the start of keyspace shop to the end of keyspace shop'],

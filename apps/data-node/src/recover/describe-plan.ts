@@ -49,7 +49,7 @@ function describeLoss(lastWriteMs: number | undefined): string {
 }
 
 /**
- * Names the first and the last keyspace between two tree keys in hexadecimal. The ids between those of keyspaces are unused, or belong to
+ * Names every keyspace between two tree keys in hexadecimal. The ids between those of keyspaces are unused, or belong to
  * a unique index, a deleted keyspace, or one whose record is lost.
  */
 function describeSpan(startHex: string, endHex: string, { keyspaces }: RecoveryPlan): string {
@@ -65,7 +65,10 @@ function describeSpan(startHex: string, endHex: string, { keyspaces }: RecoveryP
     return 'Keys of no known keyspace, such as the entries of a unique index';
   const from = first.id === start.id && start.key !== undefined ? `${start.key} in` : 'the start of';
   const to = last.id === end.id ? `${end.key} in` : 'the end of';
-  return `Keys from ${from} ${first.name} to ${to} ${last.name}`;
+  // They are in the order of their ids, which the operator does not know.
+  const between = inside.slice(1, -1).map(({ name }) => name);
+  const span = `Keys from ${from} ${first.name} to ${to} ${last.name}`;
+  return between.length === 0 ? span : `${span}, including all of ${between.join(', ')}`;
 }
 
 /** The key is quoted, and undefined at the start of a keyspace. */

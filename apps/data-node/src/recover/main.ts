@@ -20,7 +20,8 @@ import { describePlan } from './describe-plan.ts';
 const NEXT_STEPS = `When this has been done for every surviving directory, start those nodes. Never start the other nodes again.
 A gateway then repairs the indexes and schemas. A keyspace with a unique index or a schema accepts only deletions until then.
 Restore lost rows from a backup.
-API keys and other stored credentials are suspended: repeat the revocations that were lost, and run \`holdfast api-key resume\`.`;
+API keys and other stored credentials are suspended: repeat the revocations that were lost, and run \`holdfast api-key resume\`.
+Then restart the change feeds that have failed, which \`holdfast doctor\` lists.`;
 
 async function main(): Promise<void> {
   const options = {

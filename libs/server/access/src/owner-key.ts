@@ -44,7 +44,7 @@ export async function findOwner(
   const owner = await keys?.findApiKey(ownerKey, caller.mayCluster('admin'));
   if (owner === undefined)
     throw denied(
-      'owner_key is not a valid API key. Only administrators of the cluster can name a key by its id.',
+      'owner_key is not a valid API key. It must not be revoked or expired, and only administrators of the cluster can name a key by its id.',
     );
   try {
     permit(owner);

@@ -40,12 +40,12 @@ export interface Target {
 }
 
 interface Profile {
-  readonly url?: string;
-  readonly token?: string;
-  readonly token_file?: string;
-  readonly ca_file?: string;
-  readonly client_cert_file?: string;
-  readonly client_key_file?: string;
+  readonly url?: string | undefined;
+  readonly token?: string | undefined;
+  readonly token_file?: string | undefined;
+  readonly ca_file?: string | undefined;
+  readonly client_cert_file?: string | undefined;
+  readonly client_key_file?: string | undefined;
 }
 
 export function connectionOptions(command: Command): Command {
@@ -68,13 +68,16 @@ export function connectionOptions(command: Command): Command {
 }
 
 /**
- * Determines address and token: from options, then the environment, then the profile, then the default.
+ * Determines address and token: from options, then the environment, then the profile, then the default. A profile that `--profile`
+ * names precedes the environment, which may be left over from work on another cluster.
  *
  * @throws UsageError for an invalid configuration.
  */
 export function resolveTarget(options: ConnectionOptions, environment: Environment): Target {
   const profile = parseProfile(options.profile, environment);
-  const url = options.url ?? set(environment['HOLDFAST_URL']) ?? profile.url ?? URL_DEFAULT;
+  const inherited = toProfile(environment);
+  const [first, second] = options.profile === undefined ? [inherited, profile] : [profile, inherited];
+  const url = options.url ?? first.url ?? second.url ?? URL_DEFAULT;
   if (!/^(https?|holdfast):\/\//.test(url)) {
     throw new UsageError(`${url}: an address begins with http://, https:// or holdfast://`);
   }
@@ -83,16 +86,27 @@ export function resolveTarget(options: ConnectionOptions, environment: Environme
   }
   const tokens = [
     [options.token, options.tokenFile],
-    [set(environment['HOLDFAST_TOKEN']), set(environment['HOLDFAST_TOKEN_FILE'])],
-    [profile.token, profile.token_file],
+    [first.token, first.token_file],
+    [second.token, second.token_file],
   ] as const;
   const [token, file] = tokens.find(([one, other]) => one !== undefined || other !== undefined) ?? [];
   return {
     url,
     token: token ?? (file === undefined ? undefined : followTokenFile(file)),
     tls: readTls(environment),
-    https: url.startsWith('https:') ? readHttps(options, environment, profile) : undefined,
+    https: url.startsWith('https:') ? readHttps(options, first, second) : undefined,
     deadlineMs: options.deadlineMs ?? DEADLINE_MS_DEFAULT,
+  };
+}
+
+function toProfile(environment: Environment): Profile {
+  return {
+    url: set(environment['HOLDFAST_URL']),
+    token: set(environment['HOLDFAST_TOKEN']),
+    token_file: set(environment['HOLDFAST_TOKEN_FILE']),
+    ca_file: set(environment['HOLDFAST_CA_FILE']),
+    client_cert_file: set(environment['HOLDFAST_CLIENT_CERT_FILE']),
+    client_key_file: set(environment['HOLDFAST_CLIENT_KEY_FILE']),
   };
 }
 
@@ -118,11 +132,11 @@ export function followTokenFile(path: string): () => string {
 }
 
 /** @throws UsageError when one of certificate and key is missing. */
-function readHttps(options: ConnectionOptions, environment: Environment, profile: Profile): TlsOptions {
+function readHttps(options: ConnectionOptions, first: Profile, second: Profile): TlsOptions {
   const [ca, cert, key] = [
-    options.ca ?? set(environment['HOLDFAST_CA_FILE']) ?? profile.ca_file,
-    options.clientCert ?? set(environment['HOLDFAST_CLIENT_CERT_FILE']) ?? profile.client_cert_file,
-    options.clientKey ?? set(environment['HOLDFAST_CLIENT_KEY_FILE']) ?? profile.client_key_file,
+    options.ca ?? first.ca_file ?? second.ca_file,
+    options.clientCert ?? first.client_cert_file ?? second.client_cert_file,
+    options.clientKey ?? first.client_key_file ?? second.client_key_file,
   ].map((path) => (path === undefined ? undefined : readText(path)));
   if ((cert === undefined) !== (key === undefined))
     throw new UsageError('--client-cert and --client-key: both or neither');

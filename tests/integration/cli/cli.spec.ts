@@ -664,6 +664,8 @@ describe('access', () => {
     const environment = { HOLDFAST_CLI_CONFIG: file('config.json') };
     expect((await command(['put', 'profile', 'x', '--profile', 'here'], environment)).code).toBe(0);
     expect((await command(['get', 'profile'], { ...environment, HOLDFAST_PROFILE: 'here' })).out).toBe('x');
+    const another = { ...environment, HOLDFAST_URL: profiles.default.url, HOLDFAST_TOKEN: 'another' };
+    expect((await command(['get', 'profile', '--profile', 'here'], another)).out).toBe('x');
     expect((await command(['get', 'profile'], environment)).code).toBe(69);
     expect((await command(['get', 'profile', '--profile', 'gone'], environment)).code).toBe(2);
   });

@@ -365,12 +365,14 @@ it.for(['drop', 'rename'] as const)(
   },
 );
 
-it('lets a migration remove a field of a feed from some rows', async () => {
+it('lets a migration remove a field of a feed from some rows, but not from all', async () => {
   const app = createApplication();
   await app.generate({});
   await app.migrate();
   await app.rows.set('1', { hidden: true });
   await app.rows.feeds.put('hidden', { queue: 'hidden', where: 'hidden = TRUE' });
+  app.files['2_show.sql'] = `UPDATE ${app.name} REMOVE other, hidden WHERE TRUE`;
+  await expect(app.migrate()).rejects.toThrow(`the feed hidden uses ${app.name}.hidden,`);
   app.files['2_show.sql'] = `UPDATE ${app.name} REMOVE hidden WHERE _key = '1'`;
   await app.migrate();
   expect(await app.read()).toEqual([{}]);

@@ -15,8 +15,8 @@ import { conflictError } from './plan.ts';
 export async function refuseStaleFeeds(client: MigrationClient, due: readonly Migration[]): Promise<void> {
   const removed = new Map<string, FieldPath[]>();
   for (const { text, action } of due.flatMap(({ steps }) => steps)) {
-    const field = action.kind === 'change' ? findRemovedField(text) : undefined;
-    if (field !== undefined) removed.set(action.keyspace, [...(removed.get(action.keyspace) ?? []), field]);
+    const fields = action.kind === 'change' ? listRemovedFields(text) : [];
+    if (fields.length > 0) removed.set(action.keyspace, [...(removed.get(action.keyspace) ?? []), ...fields]);
   }
   if (removed.size === 0) return;
   for (const { name: keyspace, state, replication } of await client.keyspaces.list()) {
@@ -37,12 +37,14 @@ export async function refuseStaleFeeds(client: MigrationClient, due: readonly Mi
   }
 }
 
-/** The field of a statement that ends in `REMOVE field WHERE field IS NOT MISSING`, or `IS NOT NULL`. */
-function findRemovedField(text: string): FieldPath | undefined {
+/** The fields that a statement removes from all rows: with `WHERE TRUE`, or with `WHERE field IS NOT MISSING` or `IS NOT NULL`. */
+function listRemovedFields(text: string): readonly FieldPath[] {
   const { statement } = parseQuery(text);
-  if (statement.kind !== 'update' || statement.where.kind !== 'not') return undefined;
-  const test = statement.where.operand;
-  if (test.kind !== 'isNull' || test.operand.kind !== 'path') return undefined;
-  const tested = JSON.stringify(test.operand.path);
-  return statement.removals.find((path) => JSON.stringify(path) === tested);
+  if (statement.kind !== 'update') return [];
+  const { where, removals } = statement;
+  if (where.kind === 'literal' && where.value === true) return removals;
+  if (where.kind !== 'not' || where.operand.kind !== 'isNull' || where.operand.operand.kind !== 'path')
+    return [];
+  const tested = JSON.stringify(where.operand.operand.path);
+  return removals.filter((path) => JSON.stringify(path) === tested);
 }

@@ -139,7 +139,7 @@ class AsyncTransaction:
 
     @must_be_awaited  # async only
     async def execute(self, text: str, parameters: Sequence[Any] = ()) -> Changes:
-        """Runs an `INSERT`, `UPDATE` or `DELETE` of up to 500 rows, whose writes are sent at the commit.
+        """Runs an `INSERT`, `UPDATE` or `DELETE`, whose writes are sent at the commit.
 
         If a row fails, it changes none and raises `StatementError`, after which the function can continue.
         """

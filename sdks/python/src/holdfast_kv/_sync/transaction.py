@@ -137,7 +137,7 @@ class Transaction:
         return _TransactionQuery(self._attempt, text, parameters, model, given(options, PageOptions))
 
     def execute(self, text: str, parameters: Sequence[Any] = ()) -> Changes:
-        """Runs an `INSERT`, `UPDATE` or `DELETE` of up to 500 rows, whose writes are sent at the commit.
+        """Runs an `INSERT`, `UPDATE` or `DELETE`, whose writes are sent at the commit.
 
         If a row fails, it changes none and raises `StatementError`, after which the function can continue.
         """

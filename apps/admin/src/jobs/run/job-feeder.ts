@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Owners } from '@holdfast/access';
+import type { Owners } from '@holdfast/access';
 import { SuspendedError } from '@holdfast/catalog';
 import { type Clock, PeriodicTask } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';

@@ -33,7 +33,7 @@ const NOT_GENERATED: Readonly<Record<string, RegExp>> = {
   'lists of statements and batches of rows: other runs of the model send them, and they have tests of their own':
     /^(executeStatements|putKeys)\b/,
   'sent only for times and decimals, which have tests of their own': /[ .]parameter_types$/,
-  'sent only from the third batch of a change on': /^query Holdfast-Read-Ahead$/,
+  'sent only for the later batches of a large change': /^query Holdfast-Read-Ahead$/,
   'change feeds: other runs of the model consume them, and they have tests of their own': /^\w+Feeds?\b/,
   'sent only for concurrent calls, as in the last test of this file': /^executePipeline\b/,
   'another spelling of an option that is generated': new RegExp(

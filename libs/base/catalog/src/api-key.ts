@@ -1,6 +1,5 @@
-import { HoldfastError } from '@holdfast/wire';
-
 /** What data nodes and restores need to know of API keys, which own schedules. */
+import { HoldfastError } from '@holdfast/wire';
 
 /** The system record of an API key is under this prefix, followed by its id. */
 export const API_KEY_PREFIX = 'api-key/';

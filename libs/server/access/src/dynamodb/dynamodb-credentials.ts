@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto';
 import { SuspendedError } from '@holdfast/catalog';
 import { digestToken } from '@holdfast/http';
 import { hasCode, HoldfastError, TTL_MS_MAX } from '@holdfast/wire';
-import { type PutOptions, type SystemRecords } from '../cluster/system-records.ts';
+import type { PutOptions, SystemRecords } from '../cluster/system-records.ts';
 import { AccessDenied } from '../grants/access-denied.ts';
 import type { Caller } from '../grants/caller.ts';
 import type { Rewrapped, SecretHolder } from '../secrets/wrapped-secrets.ts';

@@ -1,7 +1,7 @@
 import { formatPath } from '@holdfast/index';
 import type { Expression } from '../program/expression.ts';
 import { listOperands } from '../program/operands.ts';
-import { Compiler, OperandError, toWrite, type Write } from './compiler.ts';
+import { Compiler, toWrite, type Write } from './compiler.ts';
 import { MismatchError } from './mismatch-error.ts';
 import type { FieldList, RowView } from './row-view.ts';
 
@@ -35,8 +35,7 @@ export function compileAssignment(expression: Expression, fields: FieldList): Wr
       return json === undefined ? JSON.stringify(whyNull(view)) : `[${json}]`;
     } catch (error) {
       if (error instanceof MismatchError) return JSON.stringify(error.reason);
-      if (!(error instanceof OperandError)) throw error;
-      return JSON.stringify(error.message);
+      throw error;
     }
   };
 }

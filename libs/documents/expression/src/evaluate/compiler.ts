@@ -38,6 +38,7 @@ import {
   digitsError,
   CALL_MISMATCHES,
   describeType,
+  MismatchError,
   notNumberError,
   OPERAND_MISMATCHES,
   throughArrayError,
@@ -52,7 +53,7 @@ export type Write = (view: RowView) => string | undefined;
 export type Order = (view: RowView, writer: OrderedWriter) => void;
 
 interface CompilerOptions {
-  /** An operator or a function without a result throws an {@link OperandError} instead of returning null. */
+  /** An operator or a function without a result throws a `MismatchError` instead of returning null, unless an operand is NULL. */
   readonly isStrict?: boolean;
   /**
    * Which stored values of the wrong type throw a `MismatchError`. With `query`, the default, those that are summed, or are compared
@@ -73,11 +74,6 @@ const NOT_A_TIME = Tag.null;
 const TAKE_MILLISECONDS: ReadonlySet<string> = new Set(['DATE', 'DATE_PART', 'DATE_TRUNC', 'LOCAL_TIME']);
 /** Steps to evaluate an operator or an operand for one element. Unlike for a row, nothing else hides their constant cost. */
 const REPEATED_EXPRESSION_STEPS = 15;
-
-/** An operator or a function has no result for its operands, although none of them is NULL. */
-export class OperandError extends Error {
-  override readonly name = 'OperandError';
-}
 
 /**
  * Compiles the expressions of one statement to functions over a {@link RowView} with the same fields. Every
@@ -147,7 +143,9 @@ export class Compiler {
         return (view) => {
           const value = operand(view);
           return (
-            opposite(value, view.budget, precision) ?? check(view, [value]) ?? this.#noResult('-', [value])
+            opposite(value, view.budget, precision) ??
+            check(view, [value]) ??
+            this.#noResult(view, '-', [value])
           );
         };
       }
@@ -181,8 +179,9 @@ export class Compiler {
       const result = isNumber ? null : callFunction(called, values, view.budget, precision);
       if (result === null) check(view, values);
       // The second operand of CAST is the name of the type.
-      if (name === 'CAST') return result ?? this.#noResult(`CAST to ${values[1] as string}`, [values[0]]);
-      return result ?? this.#noResult(called.isOperator ? called.usage : name, values);
+      if (name === 'CAST')
+        return result ?? this.#noResult(view, `CAST to ${values[1] as string}`, [values[0]]);
+      return result ?? this.#noResult(view, called.isOperator ? called.usage : name, values);
     };
   }
 
@@ -202,7 +201,9 @@ export class Compiler {
         const values = operands.map((operand) => operand(view));
         if (values.includes(undefined)) return undefined;
         return (
-          callFunction(FUNCTIONS[name], values, view.budget) ?? this.#noResult(name, values) ?? undefined
+          callFunction(FUNCTIONS[name], values, view.budget) ??
+          this.#noResult(view, name, values) ??
+          undefined
         );
       };
     }
@@ -364,7 +365,7 @@ export class Compiler {
         return (view) => {
           const value = evaluate(view);
           // Any other value is unknown, so NOT does not match it either.
-          return typeof value === 'boolean' ? value : this.#noResult('a condition', [value]);
+          return typeof value === 'boolean' ? value : this.#noResult(view, 'a condition', [value]);
         };
       }
     }
@@ -422,7 +423,7 @@ export class Compiler {
     const [test, steps] = this.repeated(() => this.test(condition));
     return (view) => {
       const elements = list(view);
-      if (!isArray(elements)) return this.#noResult(isEvery ? 'EVERY' : 'ANY', [elements]);
+      if (!isArray(elements)) return this.#noResult(view, isEvery ? 'EVERY' : 'ANY', [elements]);
       // `x > ALL(…)`, and the names of columns, put one quantifier into another that has the same number.
       const outer = view.variables[variable];
       let result: Truth = isEvery;
@@ -451,7 +452,7 @@ export class Compiler {
     return (view) => {
       const [a, b] = [left(view), right(view)];
       try {
-        return calculate(a, b, view.budget) ?? check(view, [a, b]) ?? this.#noResult(operator, [a, b]);
+        return calculate(a, b, view.budget) ?? check(view, [a, b]) ?? this.#noResult(view, operator, [a, b]);
       } catch (error) {
         if (!(error instanceof DigitsError) || this.#checks === 'none') throw error;
         throw digitsError({ key: view.row.key, operand: sides }, error);
@@ -459,10 +460,11 @@ export class Compiler {
     };
   }
 
-  /** @throws OperandError */
-  #noResult(operation: string, operands: readonly Value[]): null {
+  /** @throws MismatchError */
+  #noResult(view: RowView, operation: string, operands: readonly Value[]): null {
     if (!this.#isStrict || operands.some(isNull)) return null;
-    throw new OperandError(`${operation} has no result for ${operands.map(describe).join(' and ')}`);
+    const reason = `${operation} has no result for ${operands.map(describe).join(' and ')}`;
+    throw new MismatchError(view.row.key, undefined, () => reason);
   }
 
   /** The ordered form of a time, which is valid until the next row. */
@@ -573,7 +575,9 @@ export class Compiler {
     const evaluate = this.value(operand);
     const matches = (view: RowView, like: LikePattern): Truth => {
       const text = evaluate(view);
-      return typeof text === 'string' ? like.matches(text, view.budget) : this.#noResult('LIKE', [text]);
+      return typeof text === 'string'
+        ? like.matches(text, view.budget)
+        : this.#noResult(view, 'LIKE', [text]);
     };
     if (pattern.kind === 'literal' && literalType(pattern) === 'string') {
       return specialize([pattern], ([text]) => {
@@ -584,7 +588,7 @@ export class Compiler {
     const evaluatePattern = this.value(pattern);
     return (view) => {
       const written = evaluatePattern(view);
-      if (typeof written !== 'string') return this.#noResult('LIKE', [written]);
+      if (typeof written !== 'string') return this.#noResult(view, 'LIKE', [written]);
       view.budget.charge(PATTERN_CHAR_STEPS * written.length);
       return matches(view, new LikePattern(written, escape));
     };

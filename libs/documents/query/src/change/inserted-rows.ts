@@ -5,6 +5,7 @@ import { decodeUtf8, utf8 } from '@holdfast/io';
 import { EVERYTHING, type InsertedRow, type InsertSource, type ParsedQuery } from '../language/ast.ts';
 import { listColumnNames } from '../language/column-names.ts';
 import { QueryError } from '../language/query-error.ts';
+import { INSERT_MARK } from '../plan/insert-query.ts';
 
 /** Why an `INSERT … SELECT` is refused that would make a permanent copy of a row without saying so. */
 export const EXPIRING_ROW =
@@ -12,9 +13,18 @@ export const EXPIRING_ROW =
 /** The name of the column that no statement has written. */
 const SOURCE_EXPIRY = '\0';
 
+/** The query to run. */
+export function toSourceQuery(source: InsertSource): ParsedQuery {
+  const query = withSourceExpiry(source);
+  const { statement } = query;
+  if ((statement.kind !== 'select' && statement.kind !== 'join') || statement.items === undefined)
+    return query;
+  return { ...query, statement: { ...statement, items: [...statement.items, INSERT_MARK] } };
+}
+
 /**
- * The query to run. Unless it has groups, or the statement says what becomes of the expiry of its rows, it has a further column with
- * the expiry of one of the rows from which a result is made.
+ * Unless the query has groups, or the statement says what becomes of the expiry of its rows, it gets a further column with the expiry
+ * of one of the rows from which a result is made.
  */
 export function withSourceExpiry({ at, query, columns }: InsertSource): ParsedQuery {
   const { statement } = query;
@@ -43,7 +53,7 @@ export function withSourceExpiry({ at, query, columns }: InsertSource): ParsedQu
 /**
  * Values keep their text, and a missing one sets no field.
  *
- * @param results of {@link withSourceExpiry}
+ * @param results of {@link toSourceQuery}
  * @param nowMs the time of their revision
  * @throws QueryError if a row would lose its expiry, or `_expires_at` is no time
  */

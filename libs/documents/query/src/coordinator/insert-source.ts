@@ -1,7 +1,7 @@
 import { assert } from '@holdfast/io';
 import { wallMsOfRevision } from '@holdfast/wire';
 import { describeRepeatedKey, mayRepeatKeys } from '../change/insertion.ts';
-import { toInsertedRows, withSourceExpiry } from '../change/inserted-rows.ts';
+import { toInsertedRows, toSourceQuery } from '../change/inserted-rows.ts';
 import { type PlannedStatement, planStatement } from '../change/plan-statement.ts';
 import type { InsertedRow, InsertSource, InsertStatement } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
@@ -70,7 +70,7 @@ export class InsertSourceRun {
     const scope = this.#scope;
     assert('statement' in prepared.bound, 'the plan of an INSERT with a query is not cached');
     const insert = prepared.bound.statement as InsertStatement & { readonly source: InsertSource };
-    const query = withSourceExpiry(insert.source);
+    const query = toSourceQuery(insert.source);
     const request: StatementRequest = { ...scope.request, text: query.text, rowsMax: undefined };
     // The conflicts are found at the revision of the query, which therefore has to include the writes to the target.
     const granted = new Map(

@@ -15,6 +15,7 @@ import {
 import type { SelectItem } from '../language/ast.ts';
 import { listAlternatives } from '../plan/access-path.ts';
 import { formatFailedRow, isChangeQuery } from '../plan/change-query.ts';
+import { createResultCompiler } from '../plan/insert-query.ts';
 import { fieldsUsed, listRowExpressions, type SelectPlan } from '../plan/select-plan.ts';
 import { OrderKeys } from './order-keys.ts';
 import { ROW_CHARS_MAX } from './result-size.ts';
@@ -75,7 +76,7 @@ export class CompiledSelect {
       .map((side) => unchecked.test(side));
     this.orderKeys = new OrderKeys(compiler, isRows ? plan.orderBy : []);
     this.columns = isRows ? compileColumns(plan.items, this.fields) : [];
-    this.grouper = isRows ? undefined : new RowGrouper(plan, compiler);
+    this.grouper = isRows ? undefined : new RowGrouper(plan, this.fields);
     // Created last, because compiling the expressions adds the fields.
     this.view = new RowView(this.fields);
   }
@@ -134,7 +135,7 @@ export function compileColumns(
   items: readonly SelectItem[],
   fields: FieldList,
 ): readonly (readonly [name: string, write: Write])[] {
-  const compiler = new Compiler(fields);
+  const compiler = createResultCompiler(items, fields);
   return items.map(({ name, expression, isAssigned }) => [
     JSON.stringify(name),
     isAssigned === true ? compileAssignment(expression, fields) : compiler.json(expression),

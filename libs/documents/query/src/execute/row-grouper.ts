@@ -1,7 +1,8 @@
 import {
   bytesToGroupKey,
-  type Compiler,
+  Compiler,
   type Evaluate,
+  type FieldList,
   findCollation,
   isArray,
   type RowView,
@@ -13,6 +14,7 @@ import {
   visitElements,
 } from '@holdfast/expression';
 import { type Collation, ORDERED_BYTES_MAX, Tag } from '@holdfast/index';
+import { createResultCompiler } from '../plan/insert-query.ts';
 import type { GroupsPlan } from '../plan/select-plan.ts';
 import type { Groups } from './groups.ts';
 import { OrderKeys } from './order-keys.ts';
@@ -34,11 +36,14 @@ export class RowGrouper {
   /** Adds the current row of the view. @throws CostError */
   readonly add: Add;
   readonly #compiler: Compiler;
+  /** For the expressions that only select and order rows. */
+  readonly #selector: Compiler;
   #operands: readonly Evaluate[] = [];
   readonly #knownKeys = { time: new Map<string, string>(), binary: new Map<string, string>() };
 
-  constructor(plan: GroupsPlan, compiler: Compiler) {
-    this.#compiler = compiler;
+  constructor(plan: GroupsPlan, fields: FieldList) {
+    this.#compiler = createResultCompiler(plan.items, fields);
+    this.#selector = new Compiler(fields);
     const compileAdd = (): Add =>
       plan.first === undefined ? this.#toGroup(plan) : this.#asFirst(plan, plan.first);
     this.add = plan.unnest === undefined ? compileAdd() : this.#forElements(plan, plan.unnest, compileAdd);
@@ -87,10 +92,9 @@ export class RowGrouper {
   }
 
   #asFirst({ groupBy }: GroupsPlan, { on, orderBy }: NonNullable<GroupsPlan['first']>): Add {
-    const compiler = this.#compiler;
-    const keys = on.map((expression) => compiler.operand(expression));
-    const order = new OrderKeys(compiler, orderBy);
-    const columns = groupBy.map((expression) => compiler.json(expression));
+    const keys = on.map((expression) => this.#selector.operand(expression));
+    const order = new OrderKeys(this.#selector, orderBy);
+    const columns = groupBy.map((expression) => this.#compiler.json(expression));
     return (view, groups) => {
       const key = keys
         .map((evaluate, i) => toGroupKey(evaluate(view) ?? null, findCollation(on[i]), view.budget))
@@ -111,7 +115,7 @@ export class RowGrouper {
     { array, where }: NonNullable<GroupsPlan['unnest']>,
     compileAdd: () => Add,
   ): Add {
-    const compiler = this.#compiler;
+    const compiler = this.#selector;
     const list = compiler.value(array);
     const [test, testSteps] = compiler.repeated(() => where && compiler.test(where));
     const [add, expressionSteps] = compiler.repeated(compileAdd);

@@ -68,7 +68,7 @@ export class JoinSource implements Partition {
       where: result.where && compiler.test(result.where),
       orderKeys: new OrderKeys(compiler, result.kind === 'rows' ? result.orderBy : []),
       columns: result.kind === 'rows' ? compileColumns(result.items, fields) : [],
-      grouper: result.kind === 'groups' ? new RowGrouper(result, compiler) : undefined,
+      grouper: result.kind === 'groups' ? new RowGrouper(result, fields) : undefined,
     }));
   }
 

@@ -43,6 +43,42 @@ it('inserts the rows of a query, with their exact text and without missing field
     ).toContain('full scan');
   }));
 
+it('inserts NULL for a NULL operand, and nothing if a calculation fails for another one', () =>
+  withUsers(4, async (client) => {
+    await client.keyspace('users').set('u3', { mail: 'x', n: 'three', list: [1, 'two'] });
+    for (const query of [
+      '_key, n + 1 FROM users',
+      '_key, {a: [CAST(n AS INTEGER)]} FROM users ORDER BY n',
+      '_key, 1 / (n - 1) FROM users',
+      "DISTINCT 'a' || _key, UPPER(n) FROM users",
+      '_key, n * 2 FROM users GROUP BY 1, 2',
+      '_key, MAX(n + 1) FROM users GROUP BY 1',
+      '_key, MAX(n) + 1 FROM users GROUP BY 1',
+      '_key || x, -x FROM users, UNNEST(list) x',
+      'a._key, b.n + 1 FROM users a JOIN users b ON b._key = a._key',
+    ]) {
+      await expect(client.query(`INSERT INTO copy (_key, m) SELECT ${query}`), query).rejects.toMatchObject({
+        code: 'HF_QUERY_INVALID',
+        outcome: 'not_applied',
+        message: expect.stringContaining('has no result for'),
+      });
+    }
+    await expect(client.query('INSERT INTO copy (_key, m) SELECT _key, n + 1 FROM users')).rejects.toThrow(
+      'in the row "u3"',
+    );
+    await client.query(
+      'INSERT INTO copy (_key, m) SELECT _key, n + 1 FROM users WHERE n IS NULL OR n + 1 > 2 ORDER BY UPPER(n)',
+    );
+    await client.query(
+      "INSERT INTO copy (_key, m) SELECT x, UPPER(x) FROM users, UNNEST(list) x WHERE x LIKE 't%'",
+    );
+    expect(await client.query('SELECT _key, m FROM copy ORDER BY _key')).toEqual([
+      { _key: 'two', m: 'TWO' },
+      { _key: 'u0', m: null },
+      { _key: 'u2', m: 3 },
+    ]);
+  }));
+
 it('takes groups, joins and subqueries, and updates the rows that exist', () =>
   withUsers(5, async (client) => {
     const totals = `INSERT INTO copy (_key, total) SELECT SPLIT_PART(mail, '@', 2), SUM(n) FROM users GROUP BY 1

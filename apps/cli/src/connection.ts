@@ -41,6 +41,7 @@ export interface Target {
 
 interface Profile {
   readonly url?: string | undefined;
+  readonly admin_url?: string | undefined;
   readonly token?: string | undefined;
   readonly token_file?: string | undefined;
   readonly ca_file?: string | undefined;
@@ -97,6 +98,15 @@ export function resolveTarget(options: ConnectionOptions, environment: Environme
     https: url.startsWith('https:') ? readHttps(options, first, second) : undefined,
     deadlineMs: options.deadlineMs ?? DEADLINE_MS_DEFAULT,
   };
+}
+
+/** Undefined if none is set. A profile that `--profile` names takes none from the environment, which would get its token. */
+export function findAdminUrl(
+  { admin, profile }: ConnectionOptions & { readonly admin?: string },
+  environment: Environment,
+): string | undefined {
+  const inherited = profile === undefined ? set(environment['HOLDFAST_ADMIN']) : undefined;
+  return admin ?? inherited ?? parseProfile(profile, environment).admin_url;
 }
 
 function toProfile(environment: Environment): Profile {

@@ -669,6 +669,20 @@ describe('access', () => {
     expect((await command(['get', 'profile'], environment)).code).toBe(69);
     expect((await command(['get', 'profile', '--profile', 'gone'], environment)).code).toBe(2);
   });
+
+  it('of the admin app is not taken from the environment for a named profile', async () => {
+    const here = { url: cluster.gatewayUrl, token: cluster.rootKey };
+    const profiles = { here, whole: { ...here, admin_url: cluster.adminUrl } };
+    writeFileSync(file('config.json'), JSON.stringify({ profiles }));
+    const environment = { HOLDFAST_CLI_CONFIG: file('config.json'), HOLDFAST_ADMIN: 'http://127.0.0.1:1' };
+    expect((await command(['job', 'list', '--profile', 'whole'], environment)).code).toBe(0);
+    expect((await command(['status', '--profile', 'here'], environment)).code).toBe(0);
+    for (const args of [['job', 'list'], ['doctor']])
+      expect(await command([...args, '--profile', 'here'], environment)).toMatchObject({
+        code: 2,
+        err: expect.stringContaining('the profile here has no admin_url'),
+      });
+  });
 });
 
 describe('the command', () => {

@@ -1,8 +1,8 @@
 import { asError } from '@holdfast/io';
 import { type Command, Option } from 'commander';
-import { ADMIN_URL_DEFAULT, type AdminOptions, adminOptions } from '../admin-connection.ts';
+import { type AdminOptions, adminOptions, resolveAdminTarget } from '../admin-connection.ts';
 import { ClusterError } from '../cluster-error.ts';
-import { resolveHttpTarget, type Target } from '../connection.ts';
+import { findAdminUrl, resolveHttpTarget, type Target } from '../connection.ts';
 import { checkProduction } from '../doctor/checklist.ts';
 import { readClusterFacts } from '../doctor/cluster-facts.ts';
 import { type Finding, findings } from '../doctor/findings.ts';
@@ -34,14 +34,14 @@ export function addDoctorCommand(program: Command, output: Output): void {
     )
     .action(async (url: string | undefined, options: DoctorOptions) => {
       const target = resolveHttpTarget(url === undefined ? options : { ...options, url });
-      const admin = resolveHttpTarget({ ...options, url: options.admin });
-      const facts = readClusterFacts(target, admin);
+      const readFacts = (): Facts => readClusterFacts(target, resolveAdminTarget(options));
       if (options.production === true) {
+        const facts = readFacts();
         await report(await findOutage(facts), 'operations/runbooks/range-without-leader', options, output);
         await report(checkProduction(facts), 'operations/checklist', options, output);
       } else if (url === undefined) {
         await report(
-          checkCluster(facts, target, options, output),
+          checkCluster(readFacts(), target, options, output),
           'operations/runbooks/README',
           options,
           output,
@@ -63,7 +63,7 @@ async function* checkCluster(
 ): AsyncGenerator<Finding> {
   const health = await facts.health().catch((error: unknown) => asError(error));
   if (health instanceof Error) {
-    if (isDown(health) && options.admin !== ADMIN_URL_DEFAULT)
+    if (isDown(health) && findAdminUrl(options, process.env) !== undefined)
       yield { ok: false, text: `no admin app responds, so no job runs: ${health.message}` };
     else
       output.note(`The health of the cluster is not checked, which needs the admin app: ${health.message}`);

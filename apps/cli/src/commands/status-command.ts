@@ -3,7 +3,7 @@ import type { Command } from 'commander';
 import { openAdmin } from '../admin-connection.ts';
 import { EXIT } from '../cluster-error.ts';
 import { columns } from '../columns.ts';
-import { connectionOptions, type ConnectionOptions, openClient } from '../connection.ts';
+import { connectionOptions, type ConnectionOptions, findAdminUrl, openClient } from '../connection.ts';
 import { formatSize } from '../format-size.ts';
 import type { Output } from '../output.ts';
 
@@ -38,13 +38,10 @@ interface StatusOptions extends ConnectionOptions {
 export function addStatusCommand(program: Command, output: Output): void {
   connectionOptions(program.command('status'))
     .description('show the nodes, and the leader of every range')
-    .option(
-      '--admin <url>',
-      'read the state from the admin app, which also has processes (HOLDFAST_ADMIN)',
-      process.env['HOLDFAST_ADMIN'],
-    )
+    .option('--admin <url>', 'read the state from the admin app, which also has processes (HOLDFAST_ADMIN)')
     .action(async (options: StatusOptions) => {
-      const { admin, json } = options;
+      const { json } = options;
+      const admin = findAdminUrl(options, process.env);
       if (admin !== undefined) {
         await using app = await openAdmin({ ...options, admin });
         const view = (await app.json({ method: 'GET', path: '/v1/nodes' })) as AdminView;

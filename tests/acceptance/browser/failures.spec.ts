@@ -463,6 +463,8 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await Promise.all([tab.page.waitForRequest((one) => one.method() === 'PUT'), tab.press('Save')]);
       await tab.page.clock.fastForward(70_000);
       await expectInView(alert('may have been applied'));
+      const readFilter = (one: Element) => getComputedStyle(one.closest('main > *')).filter;
+      expect(await alert('may have been applied').evaluate(readFilter)).toBe('none');
     });
 
     it('names the schema before a rollback, and afterwards its changes and the earlier keys in the heatmap', async () => {
@@ -577,7 +579,7 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await edit('second', { email: 'b@example.com', ...wide });
       await field('email').fill('a@example.com');
       await tab.page.keyboard.press('Enter');
-      await expectInView(alert('Not saved: email = "a@example.com". The row first already has this value'));
+      await expectInView(alert('Not saved: email = "a@example.com". The row “first” already has this value'));
     });
 
     it('names the expression of a duplicate', async () => {
@@ -592,7 +594,7 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await tab.press('Edit');
       await field('mail').fill('A');
       await tab.press('Save');
-      await expectInView(alert('mail) must be unique. The row a already has this value'));
+      await expectInView(alert('mail) must be unique. The row “a” already has this value'));
     });
 
     it('names the limit that a field of a form exceeds', async () => {
@@ -605,7 +607,7 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
         'Requests per second': '2000000000',
       });
       await tab.press('Create', tab.dialog);
-      await expectInView(alert('must be at most 1,000,000,000'));
+      await expectInView(alert('“Requests per second”: must be at most 1,000,000,000'));
     });
 
     it('names its own controls in the advice for an import', async () => {
@@ -640,6 +642,7 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       expect(await tab.page.getByRole('navigation').getByRole('link').allTextContents()).toEqual(
         'Data Query Keyspaces Queues Locks Feeds Jobs Usage'.split(' '),
       );
+      expect(await tab.page.getByRole('navigation').getByRole('group').count()).toBe(2);
     });
 
     it('does not call the cluster healthy while the admin app hangs', async () => {

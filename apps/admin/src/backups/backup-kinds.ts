@@ -12,7 +12,7 @@ import {
   verifyBackup,
   type VerifyBackupOptions,
 } from '@holdfast/backup';
-import { asError, type Clock, parseAgoMs } from '@holdfast/io';
+import { asError, type Clock, formatCount, parseAgoMs } from '@holdfast/io';
 import type { Logger } from '@holdfast/telemetry';
 import { HoldfastError, KEY_BYTES_MAX, KEYSPACE_NAME_BYTES_MAX } from '@holdfast/wire';
 import { z } from 'zod';
@@ -199,7 +199,7 @@ export function backupKinds({ backups, ledger, clock, log }: BackupKindsParts): 
       return result;
     }
     const named = problems.slice(0, NAMED_MAX).map(({ object, problem }) => `${object}: ${problem}`);
-    const detail = `${backup.id} has ${problems.length} damaged objects: ${named.join('; ')}`;
+    const detail = `${backup.id} has ${formatCount(problems.length, 'damaged object')}: ${named.join('; ')}`;
     // A part can also belong to a base of this backup, or to the log.
     for (const id of new Set(problems.map(({ object }) => findOwner(object, backup.id))))
       if (id !== undefined) await ledger.checked(id, detail);

@@ -48,8 +48,8 @@ export class RequestError extends Error {
 
 function describeProblem({ title, detail, code, conflict }: Problem): string {
   if (conflict !== undefined) {
-    const row = conflict.key === undefined ? 'Another row' : `The row ${conflict.key}`;
-    return `${row} already has this value, which the unique index ${conflict.index} allows only once.`;
+    const row = conflict.key === undefined ? 'Another row' : `The row “${conflict.key}”`;
+    return `${row} already has this value, which the unique index “${conflict.index}” allows only once.`;
   }
   // A client repeats such a request until its deadline, and then has the reason only in the detail.
   if (

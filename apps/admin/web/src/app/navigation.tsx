@@ -15,14 +15,16 @@ export function Navigation() {
     narrow.addEventListener('change', reveal);
     return () => narrow.removeEventListener('change', reveal);
   }, [view.value, caller.value]);
+  const groups = NAVIGATION.map(({ group, views }) => ({
+    group,
+    views: views.filter((name) => CLUSTER_ROLES[name] === undefined || mayCluster(CLUSTER_ROLES[name])),
+  })).filter(({ views }) => views.length > 0);
   return (
     <nav ref={nav} class="views" aria-label="Views">
-      {NAVIGATION.map(({ group, views }) => (
+      {groups.map(({ group, views }) => (
         <div key={group} role="group" aria-label={group}>
           <span aria-hidden="true">{group}</span>
-          {views
-            .filter((name) => CLUSTER_ROLES[name] === undefined || mayCluster(CLUSTER_ROLES[name]))
-            .map((name) => (
+          {views.map((name) => (
               <Link key={name} view={name} aria-current={view.value === name ? 'page' : undefined}>
                 {TITLES[name]}
               </Link>

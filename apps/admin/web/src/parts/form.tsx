@@ -15,7 +15,7 @@ import { Modal } from './modal.tsx';
 import { Problem } from './page.tsx';
 import { ask, type Question } from './question.tsx';
 import { Shell } from './shell.tsx';
-import { compareWithStored, labelConflict, type Stored } from './stored-fields.ts';
+import { compareWithStored, labelConflict, labelRefusal, type Stored } from './stored-fields.ts';
 
 type Confirmation = Omit<Question, 'lines'> | undefined;
 
@@ -152,7 +152,7 @@ function FormDialog(props: FormProps & { readonly onClose: () => void }) {
         isSent.value = false;
         return save(resolution);
       })
-      .catch((error: unknown) => (problem.value = describeError(error)))
+      .catch((error: unknown) => (problem.value = labelRefusal(describeError(error), form.current)))
       .finally(() => ([isBusy.value, isSent.value] = [false, false]));
   };
   const labelled = useMemo(

@@ -65,6 +65,17 @@ export function labelConflict(conflict: Conflict, form: HTMLFormElement | null):
   return { field: input?.labels?.[0]?.textContent ?? field, mine: toText(mine), stored: toText(stored) };
 }
 
+/** The refusal of a member of the request, with the label of the input that has its name, or spells it. */
+export function labelRefusal(text: string, form: HTMLFormElement | null): string {
+  const [head, member] = /^Bad request: (?:\w+\.)*(\w+): /.exec(text) ?? [];
+  if (head === undefined || member === undefined) return text;
+  const toLetters = (name: string): string => name.replaceAll(/[^a-z]/gi, '').toLowerCase();
+  const label = [...(form?.querySelectorAll('label') ?? [])].find(({ control, textContent }) =>
+    [control?.getAttribute('name') ?? '', textContent].map(toLetters).includes(toLetters(member)),
+  );
+  return label === undefined ? text : `Not saved: “${label.textContent}”: ${text.slice(head.length)}`;
+}
+
 /** @throws RequestError */
 export async function readStored<T extends { readonly version?: number; readonly revision?: number }, Picked>(
   path: string,

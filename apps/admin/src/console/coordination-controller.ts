@@ -61,10 +61,13 @@ export class CoordinationController {
     if (this.handles === null || monitor === undefined) throw new HoldfastError('HF_UNSUPPORTED');
     const { caller } = this.handles.forRequest(request);
     const { queues, isComplete, failure } = monitor.survey;
-    if (queues.length === 0 && failure !== undefined)
-      throw new HoldfastError('HF_UNAVAILABLE', {
-        detail: `the queues cannot be measured: ${new HoldfastError(failure).message}`,
-      });
+    if (queues.length === 0 && failure !== undefined) {
+      const reason =
+        failure === 'HF_DEADLINE_EXCEEDED'
+          ? 'the nodes do not answer in time. The overview shows which of them are down'
+          : new HoldfastError(failure).message;
+      throw new HoldfastError('HF_UNAVAILABLE', { detail: `the queues cannot be measured: ${reason}` });
+    }
     const toLateness = ({ oldestAgeMs = 0 }: QueueFigures): number =>
       oldestAgeMs > collector.backlogWarningMs ? oldestAgeMs : 0;
     const matching = queues

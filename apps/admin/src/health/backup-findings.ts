@@ -101,7 +101,7 @@ export function* findBackupProblems(state: BackupState, nowMs: number): Iterable
       kind: 'job-schedule-stopped',
       level: 'warning',
       title: `${have(stoppedSchedules.length, 'job schedule')} stopped`,
-      effect: 'It starts no further jobs, such as backups.',
+      effect: 'A stopped schedule starts no further jobs, such as backups.',
       advice: 'Correct the cause and set the schedule again, or delete it.',
       subjects: stoppedSchedules.map(({ name, failure }) => ({
         type: 'job-schedule',

@@ -190,5 +190,5 @@ export function findKeyspace(id: number): Keyspace | undefined {
 
 /** The name of a keyspace by its id, or the id if it has no known name. */
 export function keyspaceName(id: number): string {
-  return id === 0 ? '(system)' : (findKeyspace(id)?.name ?? `#${id}`);
+  return id === 0 ? '(system)' : (findKeyspace(id)?.name ?? `(keyspace ${id})`);
 }

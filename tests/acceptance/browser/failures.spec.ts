@@ -1,11 +1,14 @@
 import { globSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
+import { CREDENTIAL_SUSPENSION_KEY, SYSTEM_KEYSPACE_ID } from '@holdfast/catalog';
+import { utf8 } from '@holdfast/io';
+import { OpKind } from '@holdfast/wire';
 import type { Browser, Locator } from 'playwright-core';
 import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, it } from 'vitest';
 import { CHROMIUM, openBrowser } from '../../../tools/console/open-browser.ts';
 import { LaunchedCluster, WAIT_MS_MAX } from '../../framework/launched-cluster.ts';
-import { connect } from '../../framework/patient-client.ts';
+import { connect, connectToNodes } from '../../framework/patient-client.ts';
 import { skipIf } from '../../framework/skip-if.ts';
 import { ConsolePage, replaceText } from './console-page.ts';
 
@@ -840,6 +843,26 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await api('POST', 'keyspaces', { name });
       await tab.row(name, 'ended with its keyspace', 'without grants').waitFor();
       await tab.expectAccessible();
+    });
+
+    it('shows no tick for a key that a recovery has suspended, or for its feed', async () => {
+      const name = `${keyspace}-suspended`;
+      await api('POST', 'keyspaces', { name });
+      const grants = [{ role: 'admin', keyspace: name }];
+      const { id } = await api<{ id: string }>('POST', 'api-keys', { name, tenant: 'shop', grants });
+      await api('PUT', `keyspaces/${name}/feeds/waiting`, { queue: 'changes', owner_key: id });
+      await using db = await connectToNodes(cluster.nodesUrl);
+      const suspension = { keyspace: SYSTEM_KEYSPACE_ID, key: utf8(CREDENTIAL_SUSPENSION_KEY) };
+      await db.execute({ kind: OpKind.put, ...suspension, value: utf8('{}') });
+      try {
+        for (const view of ['Feeds', 'API keys']) {
+          await tab.navigate(view);
+          await tab.row(name).getByText('suspended until').waitFor();
+        }
+      } finally {
+        await db.execute({ kind: OpKind.delete, ...suspension });
+      }
+      await tab.row(name).getByText('active').waitFor();
     });
 
     it('shows why a migration has failed', async () => {

@@ -16,6 +16,7 @@ import { Table } from '../parts/table.tsx';
 import { formatGrant, apiKeyLabel, useApiKeys } from './api-keys.ts';
 import { DynamoDbCredentialsPanel } from './dynamodb-credentials-panel.tsx';
 import { showSecret } from './new-secrets.tsx';
+import { isSuspended, Suspended } from './suspension.tsx';
 
 const GRANTS_MAX = 64;
 const DAY_SECONDS = 86_400;
@@ -104,6 +105,7 @@ function KeyTable({ keys }: { readonly keys: readonly ApiKey[] }) {
         },
         {
           title: 'State',
+          kind: 'wrap',
           cell: (key) => <KeyState {...key} />,
         },
         { title: 'Last used', cell: ({ last_used_at: at }) => (at === undefined ? 'never' : ago(at)) },
@@ -114,7 +116,8 @@ function KeyTable({ keys }: { readonly keys: readonly ApiKey[] }) {
   );
 }
 
-function KeyState({ state, grants }: ApiKey) {
+function KeyState({ id, state, grants }: ApiKey) {
+  if (state === 'active' && isSuspended(id)) return <Suspended />;
   const ended = grants.filter((grant) => grant.ended === true).length;
   const isImpaired = state === 'active' && ended > 0;
   return (

@@ -4,6 +4,7 @@ import { ActionButton } from '../parts/action-button.tsx';
 import { ago, visibleText } from '../parts/format.ts';
 import { Loaded, Panel } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
+import { isSuspended, Suspended } from './suspension.tsx';
 
 const PATH = 'v1/gateway/dynamodb-credentials';
 const POLL_MS = 10_000;
@@ -27,7 +28,11 @@ export function DynamoDbCredentialsPanel() {
               { title: 'Name', cell: ({ name }) => visibleText(name) },
               { title: 'Issued by', cell: ({ owner }) => <code>{owner}</code> },
               { title: 'Tenant', cell: ({ tenant }) => tenant },
-              { title: 'State', cell: ({ state }) => state },
+              {
+                title: 'State',
+                cell: ({ state, owner }) =>
+                  state === 'active' && isSuspended(owner) ? <Suspended /> : state,
+              },
               { title: 'Created', cell: ({ created_at: at }) => ago(at) },
               {
                 title: 'Actions',

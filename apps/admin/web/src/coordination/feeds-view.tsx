@@ -2,6 +2,7 @@ import type { FeedInfo } from '@holdfast/client';
 import type { PutFeedResult as FeedJson } from '@holdfast/transport/http-api';
 import type { Listed } from '../../../src/console/messages.ts';
 import { OwnerField } from '../access/owner-field.tsx';
+import { isSuspended, Suspended } from '../access/suspension.tsx';
 import { keyspacePath } from '../api/action.ts';
 import { may } from '../api/rights.ts';
 import { ActionButton } from '../parts/action-button.tsx';
@@ -91,7 +92,8 @@ export function FeedsView() {
   );
 }
 
-function FeedState({ state, failure, pauseReason }: Feed) {
+function FeedState({ state, failure, pauseReason, owner }: Feed) {
+  if (failure === undefined && state !== 'paused' && isSuspended(owner?.id)) return <Suspended />;
   return (
     <>
       <Icon name={ICONS[state]} /> {state}

@@ -1,4 +1,5 @@
 import type { GetQueueScheduleResult } from '@holdfast/transport/http-api';
+import { isSuspended, Suspended } from '../access/suspension.tsx';
 import { keyspacePath } from '../api/action.ts';
 import { readAll, useResource } from '../api/resource.ts';
 import { may } from '../api/rights.ts';
@@ -81,18 +82,7 @@ export function SchedulesPanel({ keyspace }: { readonly keyspace: string }) {
               {
                 title: 'Next',
                 kind: 'wrap',
-                cell: ({ next_at_ms: ms, paused, failure }) =>
-                  failure === undefined ? (
-                    paused ? (
-                      'Paused'
-                    ) : (
-                      dateTime(ms)
-                    )
-                  ) : (
-                    <>
-                      <Icon name="critical" /> Stopped: {failure}
-                    </>
-                  ),
+                cell: (schedule) => <NextRun {...schedule} />,
               },
               {
                 title: 'Skipped',
@@ -115,4 +105,15 @@ export function SchedulesPanel({ keyspace }: { readonly keyspace: string }) {
       </Loaded>
     </Panel>
   );
+}
+
+function NextRun({ next_at_ms: ms, paused, failure, owner }: GetQueueScheduleResult) {
+  if (failure !== undefined)
+    return (
+      <>
+        <Icon name="critical" /> Stopped: {failure}
+      </>
+    );
+  if (paused) return <>Paused</>;
+  return isSuspended(owner?.id) ? <Suspended /> : <>{dateTime(ms)}</>;
 }

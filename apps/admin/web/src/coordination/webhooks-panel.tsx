@@ -1,6 +1,7 @@
 import type { SetWebhookResult } from '@holdfast/transport/http-api';
 import { showSecret } from '../access/new-secrets.tsx';
 import { OwnerField } from '../access/owner-field.tsx';
+import { isSuspended, Suspended } from '../access/suspension.tsx';
 import { type Action, keyspacePath } from '../api/action.ts';
 import { useResource } from '../api/resource.ts';
 import { ActionButton } from '../parts/action-button.tsx';
@@ -95,7 +96,11 @@ export function WebhooksPanel({ keyspace }: { readonly keyspace: string }) {
               { title: 'Queue', cell: ({ queue }) => queue },
               { title: 'URL', kind: 'wrap', cell: ({ url }) => <code class="clamped">{url}</code> },
               { title: 'Format', cell: ({ format }) => FORMATS[format] },
-              { title: 'State', cell: ({ paused }) => (paused ? 'paused' : 'active') },
+              {
+                title: 'State',
+                cell: ({ paused, owner }) =>
+                  paused ? 'paused' : isSuspended(owner.id) ? <Suspended /> : 'active',
+              },
               {
                 title: 'Old secret valid until',
                 cell: ({ overlap_ends_at_ms: ms }) => (ms === undefined ? NOTHING : dateTime(ms)),

@@ -1,3 +1,4 @@
+import { isSuspended, Suspended } from '../access/suspension.tsx';
 import { ActionButton } from '../parts/action-button.tsx';
 import { ago, dateTime, duration } from '../parts/format.ts';
 import { Icon } from '../parts/icon.tsx';
@@ -33,9 +34,13 @@ export function ScheduleTable({ schedules, empty }: ScheduleTableProps) {
         {
           title: 'Next run',
           kind: 'wrap',
-          cell: ({ next_at, failure }) =>
+          cell: ({ next_at, failure, owner }) =>
             failure === undefined ? (
-              dateTime(next_at)
+              isSuspended(owner?.id) ? (
+                <Suspended />
+              ) : (
+                dateTime(next_at)
+              )
             ) : (
               <>
                 <Icon name="critical" /> Stopped: {failure}

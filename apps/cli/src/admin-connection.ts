@@ -17,10 +17,12 @@ export interface AdminOptions extends ConnectionOptions {
 
 /** Adds the common options of commands that use the admin app. */
 export function adminOptions(command: Command): Command {
-  return connectionOptions(command).option(
-    '--admin <url>',
-    `http(s)://host:port[,…] of admin apps (HOLDFAST_ADMIN); default ${ADMIN_URL_DEFAULT}`,
-  );
+  return connectionOptions(command)
+    .option('--admin <url>', 'http(s)://host:port[,…] of admin apps (HOLDFAST_ADMIN)', ADMIN_URL_DEFAULT)
+    .hook('preAction', () => {
+      // The help shows the default, but the environment and the profile precede it.
+      if (command.getOptionValueSource('admin') === 'default') command.setOptionValue('admin', undefined);
+    });
 }
 
 /** @throws UsageError for a named profile without that address: the default one may belong to another cluster. */

@@ -100,13 +100,18 @@ export function resolveTarget(options: ConnectionOptions, environment: Environme
   };
 }
 
-/** Undefined if none is set. A profile that `--profile` names takes none from the environment, which would get its token. */
+/**
+ * Undefined if none is set. The token must not go to another cluster, so a profile that `--profile` names takes no address from the
+ * environment, and any other profile gives none if its `url` is overridden.
+ */
 export function findAdminUrl(
-  { admin, profile }: ConnectionOptions & { readonly admin?: string },
+  { admin, profile, url }: ConnectionOptions & { readonly admin?: string },
   environment: Environment,
 ): string | undefined {
-  const inherited = profile === undefined ? set(environment['HOLDFAST_ADMIN']) : undefined;
-  return admin ?? inherited ?? parseProfile(profile, environment).admin_url;
+  const { admin_url: own } = parseProfile(profile, environment);
+  if (profile !== undefined) return admin ?? own;
+  const isOverridden = (url ?? set(environment['HOLDFAST_URL'])) !== undefined;
+  return admin ?? set(environment['HOLDFAST_ADMIN']) ?? (isOverridden ? undefined : own);
 }
 
 function toProfile(environment: Environment): Profile {

@@ -1,10 +1,10 @@
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempDisposableSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { describe, expect, it } from 'vitest';
 import { ClusterError, toExitCode } from './cluster-error.ts';
 import { completionScript } from './commands/completion-command.ts';
-import { resolveTarget, URL_DEFAULT } from './connection.ts';
+import { findAdminUrl, resolveTarget, URL_DEFAULT } from './connection.ts';
 import { HttpConnection } from './http-connection.ts';
 import type { Output } from './output.ts';
 import { createProgram } from './program.ts';
@@ -32,6 +32,21 @@ describe('the target', () => {
     expect(resolveTarget({}, { ...NOWHERE, HOLDFAST_URL: '', HOLDFAST_TOKEN: '' })).toMatchObject({
       url: URL_DEFAULT,
     });
+  });
+
+  it('has the admin app of a profile only together with its address', () => {
+    using directory = mkdtempDisposableSync(join(tmpdir(), 'holdfast-cli-'));
+    const config = { HOLDFAST_CLI_CONFIG: join(directory.path, 'config.json') };
+    const profiles = { default: { url: 'http://a:1', admin_url: 'http://a:2' } };
+    writeFileSync(config.HOLDFAST_CLI_CONFIG, JSON.stringify({ profiles }));
+    const another = { ...config, HOLDFAST_URL: 'http://b:1' };
+    expect(findAdminUrl({}, config)).toBe('http://a:2');
+    expect(findAdminUrl({}, another)).toBeUndefined();
+    expect(findAdminUrl({ url: 'http://b:1' }, config)).toBeUndefined();
+    expect(findAdminUrl({}, { ...another, HOLDFAST_ADMIN: 'http://b:2' })).toBe('http://b:2');
+    expect(findAdminUrl({ profile: 'default' }, { ...another, HOLDFAST_ADMIN: 'http://b:2' })).toBe(
+      'http://a:2',
+    );
   });
 
   it('has an identity of three files, or none', () => {

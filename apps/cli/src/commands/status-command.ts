@@ -41,7 +41,9 @@ export function addStatusCommand(program: Command, output: Output): void {
     .option('--admin <url>', 'read the state from the admin app, which also has processes (HOLDFAST_ADMIN)')
     .action(async (options: StatusOptions) => {
       const { json } = options;
-      const admin = findAdminUrl(options, process.env);
+      // An admin app that the command line does not name may belong to another cluster than the one that it names.
+      const isNamed = (options.url ?? options.profile) !== undefined;
+      const admin = isNamed ? options.admin : findAdminUrl(options, process.env);
       if (admin !== undefined) {
         await using app = await openAdmin({ ...options, admin });
         const view = (await app.json({ method: 'GET', path: '/v1/nodes' })) as AdminView;

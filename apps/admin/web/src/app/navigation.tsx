@@ -25,10 +25,10 @@ export function Navigation() {
         <div key={group} role="group" aria-label={group}>
           <span aria-hidden="true">{group}</span>
           {views.map((name) => (
-              <Link key={name} view={name} aria-current={view.value === name ? 'page' : undefined}>
-                {TITLES[name]}
-              </Link>
-            ))}
+            <Link key={name} view={name} aria-current={view.value === name ? 'page' : undefined}>
+              {TITLES[name]}
+            </Link>
+          ))}
         </div>
       ))}
     </nav>

@@ -25,13 +25,16 @@ const processes: ChildProcess[] = [];
 let shown = '';
 const listener = createServer((request, response) => {
   response.setHeader('access-control-allow-origin', '*').end();
-  request.on('data', (chunk: Buffer) => (shown = chunk.toString()));
+  let body = '';
+  request.on('data', (chunk: Buffer) => (body += chunk.toString()));
+  request.on('end', () => (shown = body));
 });
 
 /** The page of the guide, and a script that tells what a visitor sees. */
 function pageThatTells(): string {
   const { port } = listener.address() as AddressInfo;
-  return `${exampleIn('html')}<script>
+  // It begins like a page that has slept for longer than changes are kept.
+  return `${exampleIn('html').replace('let revision;', 'let revision = 1;')}<script>
     new MutationObserver(() =>
       fetch('http://127.0.0.1:${port}', { method: 'POST', body: document.querySelector('ul').innerText }),
     ).observe(document.querySelector('ul'), { childList: true });
@@ -88,6 +91,11 @@ it(
         headers: { 'content-type': 'application/json' },
       });
     await put('1', 'tea');
+    // More than a page of a listing has.
+    const earlier = Array.from({ length: 1001 }, (_, i) => `orders/0-${1000 + i}`);
+    const values = Object.fromEntries(earlier.map((key) => [key, { item: 'salt' }]));
+    await cluster.call(cluster.gatewayUrl, 'POST', '/v1/keyspaces/default/keys', values);
+    const isShown = (rest: string) => shown === `${earlier.map((key) => `${key}: salt\n`).join('')}${rest}`;
     writeFileSync(join(directory, 'server.mjs'), exampleIn('js'));
     writeFileSync(join(directory, 'page.html'), pageThatTells());
     const getErrors = start(process.execPath, ['server.mjs'], {
@@ -121,11 +129,11 @@ it(
       ],
       {},
     );
-    await until('the page has listed', WAIT_MS_MAX, () => shown === 'orders/1: tea');
+    await until('the page has listed', WAIT_MS_MAX, () => isShown('orders/1: tea'));
     await put('2', 'rice');
-    await until('the page has followed', WAIT_MS_MAX, () => shown === 'orders/1: tea\norders/2: rice');
+    await until('the page has followed', WAIT_MS_MAX, () => isShown('orders/1: tea\norders/2: rice'));
     await cluster.http.request('DELETE', '/v1/keyspaces/default/keys/orders/1');
-    await until('the page has followed', WAIT_MS_MAX, () => shown === 'orders/2: rice');
+    await until('the page has followed', WAIT_MS_MAX, () => isShown('orders/2: rice'));
     expect(cluster.log).not.toContain('hft_');
   },
 );

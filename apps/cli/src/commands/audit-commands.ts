@@ -116,7 +116,7 @@ function filterOptions(command: Command): Command {
   return connectionOptions(command)
     .option('--since <time>', 'from this time on: 2026-11-01T00:00:00Z, or 12h for so long ago', moment)
     .option('--until <time>', 'before this time', moment)
-    .option('--actor <id>', 'root, the id of an API key, or jwt:<subject>')
+    .option('--actor <id>', 'root, the id of an API key, or a name that begins with jwt:, oidc: or cert:')
     .option('--action <action>', 'such as keyspace.delete, or keyspace for all of its actions')
     .addOption(new Option('--outcome <outcome>', 'only this outcome').choices(AUDIT_OUTCOMES))
     .option('-k, --keyspace <name>', 'only records that name this keyspace')

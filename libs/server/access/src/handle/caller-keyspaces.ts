@@ -67,7 +67,7 @@ export class CallerKeyspaces implements Keyspaces {
     const known = await this.#permit('admin', name, options);
     const retentionMsMax = Math.max(TENANT_RETENTION_MS_MAX, known.retentionMs);
     if ((settings.retentionMs ?? 0) > retentionMsMax && !this.#caller.mayCluster('admin')) {
-      const detail = `Only an administrator of the cluster can raise retention_ms above ${retentionMsMax}, because that keeps old versions of all keyspaces.`;
+      const detail = `Only an administrator of the cluster can raise retention_ms above ${retentionMsMax}, because old versions take disk space that all keyspaces share.`;
       throw new HoldfastError('HF_FORBIDDEN', { detail });
     }
     // It gives the keyspace ranges of its own, and moves load between the nodes.

@@ -188,7 +188,7 @@ async function exportFile(file: string, options: ExportOptions, output: Output):
     output.note(`omitted keys that are attached to leases: ${leased}. An import would make them permanent.`);
   if (concurrentKeys > 0)
     output.note(
-      `keys with several values: ${concurrentKeys}. An import keeps only the last one, unless its keyspace has concurrent values.`,
+      `keys with several values: ${concurrentKeys}. Import them into a keyspace with concurrent values, or keep the last of each with --allow-repeated-keys.`,
     );
   if (standard) return;
   if (json) output.json({ rows, ...(leased > 0 && { omitted: leased }) });

@@ -6,6 +6,7 @@ import { planStatement } from '../change/plan-statement.ts';
 import type { QueryBlock, Subquery } from '../language/ast.ts';
 import { QueryError } from '../language/query-error.ts';
 import type { PlanStep } from '../plan/explain.ts';
+import { isInsertQuery, markSubquery } from '../plan/insert-query.ts';
 import { planJoin } from '../plan/join-plan.ts';
 import type { SelectPlan } from '../plan/select-plan.ts';
 import type { Pause } from './group-checkpoint.ts';
@@ -124,7 +125,8 @@ export class CompoundRun {
     };
   }
 
-  async #prepare(block: QueryBlock): Promise<Prepared> {
+  /** @param adjust changes the plan of its results */
+  async #prepare(block: QueryBlock, adjust = (plan: SelectPlan): SelectPlan => plan): Promise<Prepared> {
     const results = new Map<Subquery, JsonText>();
     const subqueries: PlanStep[] = [];
     let charsLeft = SUBQUERY_CHARS_MAX;
@@ -148,7 +150,8 @@ export class CompoundRun {
     const isAnalyzed = this.#statement.parsed.explain === 'analyze';
 
     if (bound.kind === 'join') {
-      const plan = planJoin(text, bound);
+      const joined = planJoin(text, bound);
+      const plan = { ...joined, result: adjust(joined.result) };
       pacing.charge(plan.result.steps);
       const run = new JoinRun(
         { ...this.#scope, revision, isAnalyzed, reader: (name) => this.#reader(name) },
@@ -163,7 +166,7 @@ export class CompoundRun {
         explain: () => run.explain(),
       };
     }
-    const { plan } = planStatement(text, bound);
+    const plan = adjust(planStatement(text, bound).plan);
     pacing.charge(plan.steps);
     const reader = this.#reader(plan.keyspace);
     const statement = { plan, keys: reader.rows.keys };
@@ -187,7 +190,9 @@ export class CompoundRun {
     charsMax: number,
   ): Promise<{ readonly values: string; readonly plan: PlanStep | undefined }> {
     const { use, at } = subquery;
-    const select = await this.#prepare(subquery);
+    const { statement } = this.#statement.parsed;
+    const isInserted = use === 'value' && 'items' in statement && isInsertQuery(statement.items);
+    const select = await this.#prepare(subquery, isInserted ? markSubquery : undefined);
     const [{ name, expression }] = select.plan.items;
     const prefix = `{${JSON.stringify(name)}:`;
     const rowsEnough = { exists: 1, value: 2, values: Number.POSITIVE_INFINITY }[use];

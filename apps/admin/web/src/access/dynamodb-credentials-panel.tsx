@@ -4,7 +4,7 @@ import { ActionButton } from '../parts/action-button.tsx';
 import { ago, visibleText } from '../parts/format.ts';
 import { Loaded, Panel } from '../parts/page.tsx';
 import { Table } from '../parts/table.tsx';
-import { isSuspended, Suspended } from './suspension.tsx';
+import { areCredentialsSuspended, Suspended } from './suspension.tsx';
 
 const PATH = 'v1/gateway/dynamodb-credentials';
 const POLL_MS = 10_000;
@@ -30,8 +30,8 @@ export function DynamoDbCredentialsPanel() {
               { title: 'Tenant', cell: ({ tenant }) => tenant },
               {
                 title: 'State',
-                cell: ({ state, owner }) =>
-                  state === 'active' && isSuspended(owner) ? <Suspended /> : state,
+                cell: ({ state }) =>
+                  state === 'active' && areCredentialsSuspended() ? <Suspended /> : state,
               },
               { title: 'Created', cell: ({ created_at: at }) => ago(at) },
               {

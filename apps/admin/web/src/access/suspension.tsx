@@ -1,10 +1,14 @@
 import { state } from '../live/live.ts';
 import { Icon } from '../parts/icon.tsx';
 
-/** Whether a recovery of the cluster has suspended this principal. Only the id of an API key is hexadecimal. */
+/** Whether a recovery of the cluster has suspended all stored credentials. */
+export function areCredentialsSuspended(): boolean {
+  return state.value?.verdict.findings.some(({ kind }) => kind === 'credentials-suspended') === true;
+}
+
+/** Whether this principal is a suspended API key. Only the id of such a key is hexadecimal. */
 export function isSuspended(id = ''): boolean {
-  const findings = state.value?.verdict.findings ?? [];
-  return /^[\da-f]+$/.test(id) && findings.some(({ kind }) => kind === 'credentials-suspended');
+  return /^[\da-f]+$/.test(id) && areCredentialsSuspended();
 }
 
 /** The state of a key that {@link isSuspended}, and of all that it owns. */

@@ -613,6 +613,14 @@ describe('the console when something goes wrong', skipIf(CHROMIUM === undefined,
       await expectInView(alert('“Requests per second”: must be at most 1,000,000,000'));
     });
 
+    it('gives the limit of a duration as it is typed', async () => {
+      await tab.open(`?view=keyspaces&keyspace=${keyspace}`);
+      await tab.press('Edit settings');
+      await tab.fill({ 'Retention of old versions': '9999d' });
+      await tab.press('Save', tab.dialog);
+      await expectInView(alert('“Retention of old versions”: must be at most 365d'));
+    });
+
     it('names its own controls in the advice for an import', async () => {
       await tab.open(`?view=data&keyspace=${keyspace}`);
       const [chooser] = await Promise.all([tab.page.waitForEvent('filechooser'), tab.press('Import …')]);

@@ -1,7 +1,7 @@
 import { RequestError } from '../api/request.ts';
 import { readJson } from '../api/resource.ts';
 import { type Conflict, mergeEdit, type Resolution, type Version } from '../data/merge-edit.ts';
-import type { Fields, FormValues } from './form-values.ts';
+import { type Fields, formatDuration, type FormValues } from './form-values.ts';
 
 /** What is stored now, and its version for `If-Match`. Undefined: nothing is. */
 export type Versioned<Content> =
@@ -73,7 +73,10 @@ export function labelRefusal(text: string, form: HTMLFormElement | null): string
   const label = [...(form?.querySelectorAll('label') ?? [])].find(({ control, textContent }) =>
     [control?.getAttribute('name') ?? '', textContent].map(toLetters).includes(toLetters(member)),
   );
-  return label === undefined ? text : `Not saved: “${label.textContent}”: ${text.slice(head.length)}`;
+  if (label === undefined) return text;
+  const toDuration = (ms: string): string => formatDuration(Number(ms.replaceAll(',', '')));
+  const rule = text.slice(head.length);
+  return `Not saved: “${label.textContent}”: ${member.endsWith('_ms') ? rule.replace(/\d[\d,]*$/, toDuration) : rule}`;
 }
 
 /** @throws RequestError */

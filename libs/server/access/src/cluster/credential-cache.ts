@@ -25,6 +25,7 @@ interface Entry<T> {
   readonly readAtMs: number;
   retryAtMs: number;
   usedAtMs: number;
+  isSuspended?: boolean;
 }
 
 /**
@@ -76,6 +77,7 @@ export class CredentialCache<T> {
     if (entry === undefined) return (this.#unknown.get(id) ?? 0) > nowMs ? undefined : this.#lookup(id);
     if (nowMs - entry.usedAtMs >= CREDENTIAL_IN_USE_MS) this.#inUse.delete(id);
     entry.usedAtMs = nowMs;
+    if (entry.isSuspended) return this.#lookup(id);
     const ageMs = nowMs - entry.readAtMs;
     if (ageMs < CREDENTIAL_REFRESH_MS) return entry.value;
     const mayAsk = nowMs >= entry.retryAtMs;
@@ -84,7 +86,11 @@ export class CredentialCache<T> {
       return entry.value;
     }
     if (ageMs >= this.#staleMs || !this.#inUse.has(id)) return this.#lookup(id);
-    return mayAsk ? this.#lookup(id).catch(() => entry.value) : entry.value;
+    if (!mayAsk) return entry.value;
+    return this.#lookup(id).catch((error: unknown) => {
+      if (error instanceof SuspendedError) throw error;
+      return entry.value;
+    });
   }
 
   /** Reads the credentials in use again, between their requests. Call this every {@link CREDENTIAL_REFRESH_MS}. */
@@ -139,7 +145,10 @@ export class CredentialCache<T> {
     } catch (cause) {
       const entry = this.#known.get(id);
       if (entry !== undefined) entry.retryAtMs = this.#clock.monotonicMs() + RETRY_AFTER_MS;
-      if (cause instanceof SuspendedError) this.#inUse.delete(id);
+      if (cause instanceof SuspendedError && entry !== undefined) {
+        entry.isSuspended = true;
+        this.#inUse.delete(id);
+      }
       if (cause instanceof SuspendedError || hasCode(cause, 'HF_CORRUPTION')) throw cause;
       const detail = `${this.#name} cannot be read at the moment`;
       throw new HoldfastError('HF_UNAVAILABLE', { detail, outcome: 'not_applied', cause });

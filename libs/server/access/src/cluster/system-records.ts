@@ -96,19 +96,21 @@ export class SystemRecords {
    * @throws HoldfastError, which can be a {@link SuspendedError}
    */
   verify(key: string, deadlineMs: number, verified?: SystemRecord): Promise<SystemRecord | undefined> {
-    const read = async (): Promise<SystemRecord | undefined> => {
-      const [found, suspension] = await Promise.all([
-        this.get(key, deadlineMs),
-        this.get(CREDENTIAL_SUSPENSION_KEY, deadlineMs),
-      ]);
-      if (found !== undefined && suspension !== undefined) throw new SuspendedError();
+    const read = async (consistency: Consistency): Promise<SystemRecord | undefined> => {
+      const [found, suspension] = await Promise.all(
+        [key, CREDENTIAL_SUSPENSION_KEY].map((one) => this.#read(one, consistency, deadlineMs)),
+      );
+      if ((found ?? verified) !== undefined && suspension !== undefined) throw new SuspendedError();
       return found;
     };
-    if (verified === undefined) return read();
-    return this.#readOr(read, async () => {
-      const found = await this.peek(key, deadlineMs);
-      return found !== undefined && found.revision > verified.revision ? found : verified;
-    });
+    if (verified === undefined) return read(Consistency.strong);
+    return this.#readOr(
+      () => read(Consistency.strong),
+      async () => {
+        const found = await read(Consistency.eventual);
+        return found !== undefined && found.revision > verified.revision ? found : verified;
+      },
+    );
   }
 
   async #readOr(

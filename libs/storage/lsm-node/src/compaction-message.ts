@@ -21,8 +21,9 @@ export type PackedHolds = readonly (readonly [start: string, end: string, revisi
  * A {@link CompactionJob} as a message: the keys in one transferred buffer, in the order of {@link packJob}, and
  * everything else as plain data.
  */
-export type PackedJob = Omit<CompactionJob, 'runs' | 'rangeTombstones' | 'deeper' | 'holds'> & {
+export type PackedJob = Omit<CompactionJob, 'runs' | 'rangeTombstones' | 'deeper' | 'holds' | 'cutKey'> & {
   readonly holds: PackedHolds;
+  readonly cutKey: string | undefined;
   readonly runs: readonly (readonly PackedTable[])[];
   readonly rangeTombstones: readonly PackedTombstone[];
   /** Number of tables of each deeper level. */
@@ -65,6 +66,7 @@ export function packJob(job: CompactionJob): PackedJob {
     rangeTombstones,
     deeper,
     holds: packHolds(job.holds),
+    cutKey: job.cutKey && toHex(job.cutKey),
     keys: transferable(keys.finish()),
   };
 }
@@ -76,7 +78,8 @@ export function unpackJob({ keys: packed, ...job }: PackedJob): CompactionJob {
   const deeper = job.deeper.map((tables) =>
     Array.from({ length: tables }, () => ({ smallestKey: keys.read(), largestKey: keys.read() })),
   );
-  return { ...job, runs, rangeTombstones, deeper, holds: unpackHolds(job.holds) };
+  const cutKey = job.cutKey === undefined ? undefined : fromHex(job.cutKey);
+  return { ...job, runs, rangeTombstones, deeper, cutKey, holds: unpackHolds(job.holds) };
 }
 
 export function packResult({ tables, ...rest }: CompactionResult): PackedResult {

@@ -1,5 +1,6 @@
 import {
   compareBytes,
+  concatBytes,
   type Disk,
   Prng,
   type Random,
@@ -67,7 +68,7 @@ interface HeldSnapshot {
 export class TreeHistory {
   readonly #options: HistoryOptions;
   readonly #random: Random;
-  readonly #keys: readonly Uint8Array[];
+  readonly #keys: Uint8Array[];
   readonly #batch = new WriteBatch();
   #model = new TreeModel();
   #held: HeldSnapshot[] = [];
@@ -122,6 +123,7 @@ export class TreeHistory {
   async #step(): Promise<void> {
     const random = this.#random;
     const dice = randomInteger(random, 0, 999);
+    if (dice < 20) return this.#load();
     if (dice < 500) return this.#write();
     if (dice < 800) return this.#read(this.#tree, this.#model, this.#someRevision());
     if (dice < 920) return this.#scan(this.#tree, this.#model, this.#someRevision());
@@ -163,6 +165,26 @@ export class TreeHistory {
     this.#model.marks.set(group, mark);
     if (this.#options.wal === true) await this.#tree.write(batch, { sync: randomChance(random, 0.3) });
     else this.#tree.apply(batch);
+  }
+
+  /** Adds new keys between the others. Later steps overwrite and delete some of them. */
+  async #load(): Promise<void> {
+    if (this.#options.wal === true) return;
+    const random = this.#random;
+    const batch = this.#batch;
+    batch.clear();
+    const prefix = concatBytes([
+      randomPick(random, this.#keys).subarray(0, 8),
+      utf8(`loaded-${++this.#revision}-`),
+    ]);
+    for (let i = randomInteger(random, 10, 60); i < 70; i++) {
+      const [key, value] = [concatBytes([prefix, utf8(String(i))]), randomValue(random)];
+      batch.put(key, this.#revision, value);
+      this.#model.put(key, this.#revision, value);
+      if (randomChance(random, 0.1)) this.#keys.push(key);
+    }
+    batch.markLoaded();
+    this.#tree.apply(batch);
   }
 
   async #deleteRange(): Promise<void> {

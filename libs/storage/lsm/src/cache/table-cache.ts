@@ -18,6 +18,8 @@ export class Table {
   isCompacting = false;
   /** What scans have spent on hiding older versions with this table, in versions read. A compaction would have saved it. */
   shadowedReads = 0;
+  /** It has only puts of keys without an older version in the tree: see `WriteBatch.markLoaded`. Not stored. */
+  isLoaded = false;
   /** Its damage, once a read has found any. */
   damage: CorruptionError | undefined;
 

@@ -10,11 +10,13 @@ import { type CompactionJob, type Compactor, toTableBounds } from './compaction-
 import {
   type Choice,
   type MergeChoice,
+  NONE,
   pickCompaction,
   type PickLimits,
   pickRange,
   totalBytes,
 } from './pick-compaction.ts';
+import { pickIngestion } from './pick-ingestion.ts';
 import { pickSavings } from './pick-savings.ts';
 import { findDeletions, pickDeletions } from './pick-deletions.ts';
 import type { Horizon } from '../version/horizon.ts';
@@ -201,6 +203,9 @@ export class CompactionDriver {
     const { current } = versions;
     const limits = this.#savesSpace ? { ...this.limits, level0CompactionTables: 1 } : this.limits;
     const choice = pickCompaction(current, limits);
+    // An ingestion can need space, and frees none.
+    const ingestion = choice.kind === 'drop' || this.#savesSpace ? NONE : pickIngestion(current);
+    if (ingestion.kind !== 'none') return ingestion;
     if (choice.kind !== 'none') return choice;
     if (this.#savesSpace) return pickSavings(current, horizon());
     const deletions = pickDeletions(current, limits, horizon());
@@ -284,6 +289,7 @@ export class CompactionDriver {
       rangeTombstones: current.rangeTombstones,
       deeper: current.levels.slice(choice.outputLevel + 1).map(toTableBounds),
       tableBytes: options.tableBytes,
+      cutKey: choice.cutKey,
       blockBytes: options.blockBytes,
       restartInterval: options.restartInterval,
       bloomBitsPerKey: options.bloomBitsPerKey,

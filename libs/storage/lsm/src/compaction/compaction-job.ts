@@ -41,6 +41,8 @@ export interface CompactionJob extends TableJob {
   /** Key ranges of the tables below the output level, by level, each level sorted. */
   readonly deeper: readonly (readonly TableBounds[])[];
   readonly tableBytes: number;
+  /** For the bottom level: no new table has keys on both sides of this one. */
+  readonly cutKey?: Uint8Array | undefined;
   /** Limit of bytes written per second; 0: none. Needs a clock. */
   readonly bytesPerSecond: number;
 }
@@ -147,7 +149,7 @@ export async function runCompaction(job: CompactionJob, world: CompactionWorld):
         return number++;
       },
       getBinding: (fileNumber) => job.bindingBase + fileNumber,
-      cutsBefore: overlapCutter(job.deeper[0] ?? []),
+      cutsBefore: job.cutKey === undefined ? overlapCutter(job.deeper[0] ?? []) : keyCutter(job.cutKey),
       pace: (bytes) => {
         checkCancelled();
         onWritten?.(bytes);
@@ -195,6 +197,13 @@ function overlapCutter(below: readonly TableBounds[]) {
     passed = 0;
     return true;
   };
+}
+
+/** True for the first key from the bound on. */
+function keyCutter(bound: Uint8Array) {
+  let isPassed = false;
+  return (key: Uint8Array, keyStart: number, keyEnd: number): boolean =>
+    !isPassed && (isPassed = compareRanges(key, keyStart, keyEnd, bound, 0, bound.length) >= 0);
 }
 
 function isBehind(key: Uint8Array, keyStart: number, keyEnd: number, bound: Uint8Array): boolean {

@@ -35,6 +35,8 @@ export interface MergeChoice<T extends PickTable = PickTable> {
   readonly outputLevel: number;
   /** Runs, newest first: each a list of tables in key order without overlap. */
   readonly runs: readonly (readonly T[])[];
+  /** See `CompactionJob.cutKey`. */
+  readonly cutKey?: Uint8Array;
 }
 
 export type Choice<T extends PickTable = PickTable> =

@@ -5,6 +5,7 @@ import type { EmptySpans } from '../read/empty-spans.ts';
 import type { RangeTombstone } from '../version/range-tombstones.ts';
 import type { Arena } from './arena.ts';
 import { KeyFilter } from './key-filter.ts';
+import { LoadedRecords } from './loaded-records.ts';
 import {
   KIND_DELETE_RANGE,
   KIND_MARK,
@@ -41,6 +42,7 @@ export class Memtable {
   readonly marks = new Map<number, Uint8Array>();
   /** In the order of their writing. */
   readonly rangeTombstones: RangeTombstone[] = [];
+  loaded: LoadedRecords = new LoadedRecords();
   /** Greatest revision of a put or delete; -1 when there is none. */
   revisionMax = -1;
   /** Increases with every batch. A cursor compares it to detect that its position may have changed. */
@@ -66,6 +68,7 @@ export class Memtable {
     this.#filter.clear();
     this.marks.clear();
     this.rangeTombstones.length = 0;
+    this.loaded = new LoadedRecords();
     this.revisionMax = -1;
     this.mutations = 0;
     this.walFirst = NOWHERE;
@@ -100,6 +103,7 @@ export class Memtable {
     const { words, bytes } = this.arena;
     let address = this.arena.append(batch.encoded());
     const top = this.arena.top;
+    if (batch.loaded.count > 0) this.loaded.add(address, batch.loaded);
     while (address < top) {
       const word = address >>> 2;
       const keyLength = words[word]!;

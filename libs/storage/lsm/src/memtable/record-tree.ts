@@ -59,6 +59,8 @@ export class RecordTree {
   #lastLeaf = 0;
   #count = 0;
   readonly #neighbor: Place = { leaf: 0, index: 0 };
+  /** Of the record that was inserted last. Leaf 0: there is none. */
+  readonly #latest: Place = { leaf: 0, index: 0 };
 
   constructor(bytes: Uint8Array, words: Uint32Array) {
     this.#bytes = bytes;
@@ -74,6 +76,7 @@ export class RecordTree {
     this.#innersTop = INNER_WORDS;
     this.#height = 0;
     this.#count = 0;
+    this.#latest.leaf = 0;
     this.#root = this.#newLeaf();
     this.#firstLeaf = this.#root;
     this.#lastLeaf = this.#root;
@@ -95,16 +98,17 @@ export class RecordTree {
     const end = start + this.#words[word]!;
     const revision = recordRevision(this.#words, word);
     this.#count++;
+    const latest = this.#latest;
+    if (this.#leaves[latest.leaf + COUNT]! < FANOUT && this.#followsLatest(start, end, revision)) {
+      this.#insertAt(latest.leaf, latest.index + 1, address, start, end);
+      return;
+    }
     const last = this.#lastLeaf;
     const lastCount = this.#leaves[last + COUNT]!;
     const isLast =
       lastCount > 0 &&
       this.#compare(this.#leaves[last + ADDRESSES + lastCount - 1]!, this.#bytes, start, end, 0, revision) <
         0;
-    if (isLast && lastCount < FANOUT) {
-      this.#insertAt(last, lastCount, address, start, end);
-      return;
-    }
     const leaf = this.#descendToInsert(address, start, end, revision, isLast);
     this.#insertAt(
       leaf,
@@ -207,6 +211,21 @@ export class RecordTree {
 
   addressAt(place: Place): number {
     return this.#leaves[place.leaf + ADDRESSES + place.index]!;
+  }
+
+  /**
+   * Whether the key belongs directly behind the latest record, as in a sorted batch. That is a place in the same leaf, because each leaf
+   * begins with its separator.
+   */
+  #followsLatest(start: number, end: number, revision: number): boolean {
+    const place = this.#neighbor;
+    place.leaf = this.#latest.leaf;
+    place.index = this.#latest.index;
+    if (place.leaf === 0 || this.#compare(this.addressAt(place), this.#bytes, start, end, 0, revision) >= 0)
+      return false;
+    return (
+      !this.next(place) || this.#compare(this.addressAt(place), this.#bytes, start, end, 0, revision) >= 0
+    );
   }
 
   /** The array with the nodes of a level. Leaves have level 0. */
@@ -345,6 +364,8 @@ export class RecordTree {
     }
     this.#setEntry(nodes, leaf, index, address, start, end);
     nodes[leaf + COUNT] = count + 1;
+    this.#latest.leaf = leaf;
+    this.#latest.index = index;
     const kind = recordKind(this.#words, address >>> 2);
     nodes[leaf + STATES + index] = kind;
     nodes[leaf + NEWEST + kind]++;

@@ -14,6 +14,7 @@ import {
 } from './record.ts';
 
 const EMPTY = new Uint8Array(0);
+const NOT_LOADED = { count: 0, bytes: 0 };
 
 /**
  * Writes that take effect together: one growing buffer of records (see `record.ts`) without an object per write.
@@ -27,6 +28,7 @@ export class WriteBatch {
   #words: Uint32Array;
   #length = 0;
   #count = 0;
+  #loaded = NOT_LOADED;
 
   /** @param bytes initial capacity. */
   constructor(bytes = 4_096) {
@@ -45,9 +47,23 @@ export class WriteBatch {
     return this.#length;
   }
 
+  /** The first records, which {@link markLoaded} has marked. */
+  get loaded(): Readonly<Record<'count' | 'bytes', number>> {
+    return this.#loaded;
+  }
+
   clear(): void {
     this.#length = 0;
     this.#count = 0;
+    this.#loaded = NOT_LOADED;
+  }
+
+  /**
+   * Declares that all records so far are puts of keys that the tree has no version of, and that it has no other keys between them. A flush
+   * with many such puts writes them as a table of its own, which is ingested into the bottom level without a merge.
+   */
+  markLoaded(): void {
+    this.#loaded = { count: this.#count, bytes: this.#length };
   }
 
   /** Adds version `revision` of `key`. For the same key and revision the last call counts. */

@@ -6,6 +6,7 @@ import { formatPath, quoteName } from '@holdfast/index';
 import {
   copyBytes,
   EMPTY_BYTES,
+  equalBytes,
   type KeyInterval,
   keySuccessor,
   maxKey,
@@ -21,8 +22,8 @@ import { PAGE_BYTES_MAX } from '../limits.ts';
 import type { Call } from '../requests/call.ts';
 import type { IndexDefinition, Table } from '../tables/table.ts';
 import { type Item, toBytes, type Value } from '../values/attribute-value.ts';
-import { formatValue } from '../values/document.ts';
-import { encodeKey, encodePartition, encodeSortKey } from '../values/item-key.ts';
+import { encodeItem, formatValue } from '../values/document.ts';
+import { encodeKey, encodePartition, encodeSortKey, hasKey } from '../values/item-key.ts';
 import {
   formatSegmentTest,
   markPageEnd,
@@ -33,6 +34,8 @@ import {
 
 /** The maximum number of rows in one batch. */
 const BATCH_ROWS = 1000;
+/** The most reads for each row of a statement that follows an index. */
+const INDEX_READS_MAX = 4;
 
 /** A stored row, which need not be a valid item. */
 export interface Row {
@@ -137,11 +140,11 @@ export function toField({ name, type }: KeyAttribute): string {
   return path.join('.');
 }
 
-async function* readIndex(
-  call: Call,
+/** The statement for the rows of an index in their order, without a limit. */
+function formatSelect(
   selection: Selection,
   index: IndexDefinition,
-): AsyncGenerator<readonly Row[]> {
+): { readonly text: string; readonly parameters: readonly string[] } {
   const { table, condition, after, isReverse } = selection;
   const parameters: string[] = [];
   const bind = (value: Value): string =>
@@ -173,28 +176,53 @@ async function* readIndex(
   if (selection.segment !== undefined) tests.push(formatSegmentTest(`${from}._key`, selection.segment));
   const sorting = order.map((field) => (isReverse ? `${field} DESC` : field)).join(', ');
   const text = `SELECT ${from}._key, ${from}._value FROM ${from} WHERE ${tests.join(' AND ')} ORDER BY ${sorting}`;
+  return { text, parameters };
+}
+
+/** All statements read at one revision, and each continues behind the last item of the one before. */
+async function* readIndex(
+  call: Call,
+  selection: Selection,
+  index: IndexDefinition,
+): AsyncGenerator<readonly Row[]> {
+  const { table, segment } = selection;
   const permit = () => ({ keyspace: table.keyspace.id, keys: undefined });
-  const onReads = (count: number): void => call.rights.spend({ rows: shareReads(count, selection.segment) });
-  const statement = { parameters, permit, onReads, tenant: call.rights.tenant.id };
-  // Without a LIMIT, the planner would choose the cheapest way to all rows instead of that to the first ones.
+  let [{ after }, offset] = [selection, 0];
   let revision: number | undefined;
-  const firstRows = selection.segment === undefined ? BATCH_ROWS : SEGMENT_FIRST_ROWS;
-  for (let offset = 0, limit = Math.min(selection.rows, firstRows); ; limit *= 4) {
-    const [end, limited] = [
-      offset + limit,
-      { ...statement, text: `${text} LIMIT ${limit} OFFSET ${offset}`, revision },
-    ];
+  // Without a LIMIT, the planner would choose the cheapest way to all rows instead of that to the first ones.
+  for (let limit = Math.min(selection.rows, segment === undefined ? BATCH_ROWS : SEGMENT_FIRST_ROWS); ;) {
+    const { text, parameters } = formatSelect({ ...selection, after }, index);
+    let [count, reads] = [0, 0];
+    const onReads = (more: number): void => {
+      reads += more;
+      call.rights.spend({ rows: shareReads(more, segment) });
+    };
+    const limited = `${text} LIMIT ${limit} OFFSET ${offset}`;
+    const statement = { text: limited, parameters, revision, permit, onReads, tenant: call.rights.tenant.id };
     let cursor: string | undefined;
+    let last: Row | undefined;
     do {
       const page = await call.retrying(() =>
-        call.cluster.statements.page({ ...limited, cursor, ...call.remaining }),
+        call.cluster.statements.page({ ...statement, cursor, ...call.remaining }),
       );
-      yield page.rows.map(splitRow);
+      const rows = page.rows.map(splitRow);
+      yield rows;
       ({ cursor, revision } = page);
-      offset += page.rows.length;
+      count += rows.length;
+      last = rows.at(-1) ?? last;
     } while (cursor !== undefined);
-    if (offset < end) return;
+    if (count < limit) return;
+    const item = last && toExactItem(table, index, last);
+    [after, offset] = item === undefined ? [after, offset + count] : [item, 0];
+    // A large limit makes the planner sort the table, which pays only if it has read much more than these rows anyway.
+    limit = reads > INDEX_READS_MAX * count ? 4 * limit : Math.min(4 * limit, BATCH_ROWS);
   }
+}
+
+/** Undefined unless the item has the row's place in the index. Another protocol can have written a key that the item only approximates. */
+function toExactItem(table: Table, index: IndexDefinition, { key, value }: Row): Item | undefined {
+  const item = table.toItem(key, value);
+  return item && hasKey(index.key, item) && equalBytes(encodeItem(item), value) ? item : undefined;
 }
 
 function formatTest(field: string, { name, values }: KeyTest, bind: (value: Value) => string): string {

@@ -1,3 +1,4 @@
+import { text } from '@holdfast/client';
 import { ALL_RIGHTS } from '@holdfast/dynamodb';
 import { SimulatedCluster } from '@holdfast/sim';
 import { expect, it } from 'vitest';
@@ -114,3 +115,41 @@ it.each([
     expect((await run('SELECT pk FROM items')).rows).toHaveLength(14);
   },
 );
+
+it.each([
+  ['items', (n: number) => `{"pk":"k${n}","owner":"o${n % 2}","n":${Math.floor(n / 14)}}`],
+  [
+    'rows of another protocol',
+    (n: number) => `{"pk":"k${n}", "owner":"o${n % 2}","n":${Math.floor(n / 14)}.0}`,
+  ],
+])('a long page of an index has each of its %s once, at a few reads for each', async (kind, format) => {
+  const { world, client, tables } = start();
+  const KeySchema = toKeySchema('owner', 'n');
+  await tables.create(
+    { pk: 'S', owner: 'S', n: 'N' },
+    {
+      KeySchema: toKeySchema('pk'),
+      GlobalSecondaryIndexes: [{ IndexName: 'by_owner', KeySchema, Projection: { ProjectionType: 'ALL' } }],
+    },
+  );
+  const rows = client.keyspace('items', { ...text, contentType: 'application/json' });
+  await world.settle(rows.setMany(Array.from({ length: 7000 }, (_, n) => [`k${n}`, format(n)] as const)));
+  let reads = 0;
+  const rights = { ...ALL_RIGHTS, spend: (spent: { rows?: number }) => void (reads += spent.rows ?? 0) };
+  const request = {
+    TableName: 'items',
+    IndexName: 'by_owner',
+    KeyConditionExpression: '#owner = :owner',
+    ExpressionAttributeNames: { '#owner': 'owner' },
+    ExpressionAttributeValues: { ':owner': { S: 'o0' } },
+    ScanIndexForward: false,
+  };
+  const context = { rights, region: 'local', invocation: undefined };
+  const { Items } = (await world.settle(
+    tables.api.execute('DynamoDB_20120810.Query', request, context),
+  )) as Output;
+  expect([Items.length, new Set(Items.map((item) => item['pk']['S'])).size]).toEqual([3500, 3500]);
+  const numbers = Items.map((item) => Number(item['n']['N']));
+  expect(numbers).toEqual(numbers.toSorted((a, b) => b - a));
+  expect(reads).toBeLessThan((kind === 'items' ? 4 : 12) * Items.length);
+});

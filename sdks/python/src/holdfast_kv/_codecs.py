@@ -151,7 +151,10 @@ def decode_json(data: bytes, keeps_digits: bool = False) -> Any:
     With `keeps_digits`, every fraction remembers its text, so that `19.90` can become that `Decimal`.
     """
     decoder = _DIGITS_DECODER if keeps_digits else _DECODER
-    return decoder.decode(data.removeprefix(BOM_UTF8).decode())
+    # For a small document, `decode` needs as long to skip white space as to parse.
+    text = data.removeprefix(BOM_UTF8).decode().strip(" \t\r\n")
+    value, end = decoder.raw_decode(text)
+    return value if end == len(text) else decoder.decode(text)
 
 
 def _create_decoder(parse_float: Callable[[str], float]) -> json.JSONDecoder:

@@ -1,7 +1,8 @@
 """The requests and responses of the HTTP API (docs/guide/http.md), without any I/O."""
 
 import re
-from base64 import b64decode, b64encode, urlsafe_b64decode, urlsafe_b64encode
+from base64 import b64encode, urlsafe_b64encode
+from binascii import URLSAFE_BASE64_ALPHABET, a2b_base64
 from dataclasses import dataclass, field
 from datetime import datetime
 from typing import Any, Literal
@@ -314,7 +315,7 @@ def parse_written(result: dict[str, Any]) -> Written:
 
 def parse_key(row: dict[str, Any]) -> bytes:
     try:
-        return urlsafe_b64decode((row.get("key_base64url") or row["key"]) + "==")
+        return a2b_base64((row.get("key_base64url") or row["key"]) + "==", alphabet=URLSAFE_BASE64_ALPHABET)
     except (KeyError, TypeError, ValueError) as error:
         raise protocol_error("a row of the response has no valid key", "not_applied") from error
 
@@ -335,7 +336,7 @@ def parse_item[T](
         return Item(
             key,
             int(row["revision"]),
-            b64decode(row.get("base64", ""), validate=True) if data is None else data,
+            a2b_base64(row.get("base64", ""), strict_mode=True) if data is None else data,
             row.get("content_type") or "application/octet-stream",
             datetime.fromisoformat(expires_at) if expires_at else None,
             codec,

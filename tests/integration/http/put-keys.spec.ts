@@ -140,3 +140,34 @@ it('keeps the bytes of every key and value of setMany, whichever route they take
     expect(await read(`m/7${key}`)).toBe(value);
   }
 });
+
+it('needs the right to each key, and to none of those between them', async () => {
+  await using db = await cluster.connect('http://');
+  const grants = ['g/a/', 'g/c/'].map((prefix) => ({ role: 'write', keyspace: 'default', prefix }) as const);
+  const { key } = await db.access.createKey({ tenant: 'shop', grants });
+  const send = async (body: string, query = '') =>
+    (await putKeys(body, query, { authorization: `Bearer ${key}` })).status;
+  expect(await send('{"g/a/1":1,"g/a/2":1}')).toBe(200);
+  expect(await send('{"g/a/1":2,"g/c/1":2}')).toBe(200);
+  expect(await send('{"g/a/1":3,"g/b/1":3,"g/c/1":3}')).toBe(403);
+  expect(await send('{"g/0":4,"g/c/1":4}', '?if_absent=true')).toBe(403);
+  expect(await Promise.all(['g/0', 'g/a/1', 'g/b/1', 'g/c/1'].map(read))).toEqual([
+    undefined,
+    '2',
+    undefined,
+    '2',
+  ]);
+});
+
+it('writes a body that is too large for one block', async () => {
+  const value = `"${'v'.repeat(1_000_000)}"`;
+  const { status } = await putKeys(
+    `{${[1, 2, 3, 4, 5].map((i) => `"large/${i}":${value}`).join()}}`,
+    '?if_absent=true',
+  );
+  expect([status, (await read('large/1')) === value, (await read('large/5')) === value]).toEqual([
+    200,
+    true,
+    true,
+  ]);
+});

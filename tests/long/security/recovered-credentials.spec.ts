@@ -61,6 +61,7 @@ it('accepts no API key after a recovery until an administrator has repeated the 
   const findings = async () => JSON.stringify(await holdfast('doctor'));
   await eventually(findings).toContain('API keys are suspended');
 
+  expect((await holdfast('api-key', 'list')).out).toMatch(new RegExp(`${kept.id} .* suspended `));
   expect(await db.access.listDynamoDbCredentials()).toHaveLength(1);
   await db.access.revokeKey(leaked.id);
   expect((await holdfast('api-key', 'resume')).out).toBe('resumed\n');

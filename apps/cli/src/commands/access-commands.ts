@@ -153,7 +153,7 @@ function formatTable(keys: readonly ApiKey[]): string {
         id,
         name,
         tenant,
-        state,
+        key.suspended === true ? 'suspended' : state,
         texts.join(','),
         expires,
         key.created_by ?? '',

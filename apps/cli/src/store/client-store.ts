@@ -1,7 +1,7 @@
 import {
   bytes as asBytes,
   BatchError,
-  checkedStep,
+  combinePuts,
   type Client,
   Condition,
   encodeFieldCondition,
@@ -10,7 +10,6 @@ import {
   type Keyspace,
   type KeyspaceInfo,
   type KeyWrite,
-  type TransactionOperation,
   OpKind,
   type OpResult,
   type PutOperation,
@@ -104,6 +103,12 @@ export class ClientStore implements AsyncDisposable {
       if (error instanceof HoldfastError) return true;
       throw error;
     }
+  }
+
+  /** @throws HoldfastError */
+  async isEmpty(keyspace: string): Promise<boolean> {
+    const first = this.scan(keyspace, { limit: 1, keysOnly: true, consistency: 'strong' });
+    return (await Array.fromAsync(first)).length === 0;
   }
 
   /** Undefined when the key has no value. */
@@ -206,26 +211,23 @@ export class ClientStore implements AsyncDisposable {
     entries: readonly Entry[],
     { ifAbsent, idempotencyKey }: Pick<WriteOptions, 'ifAbsent' | 'idempotencyKey'>,
   ): Promise<'written' | 'refused' | WriteFailure> {
-    const checks = ifAbsent === true ? entries.map(({ key }) => ({ key, condition: Condition.absent })) : [];
+    const ttlMs = toTtlMs(entries[0]);
+    if (entries.some((entry) => toTtlMs(entry) !== ttlMs)) return 'refused';
     const types = new Map<string, Uint8Array>();
+    const rows = entries.map(({ key, bytes, contentType }) => ({
+      key,
+      value: bytes,
+      contentType: types.getOrInsertComputed(contentType, utf8),
+    }));
     try {
-      const success = entries.map((entry) =>
-        checkedStep({
-          kind: OpKind.put,
-          key: entry.key,
-          value: entry.bytes,
-          contentType: types.getOrInsertComputed(entry.contentType, utf8),
-          ttlMs: toTtlMs(entry),
-          omitsResult: true,
+      const { succeeded } = await this.#execute(
+        combinePuts(rows, {
+          keyspace,
+          ttlMs,
+          condition: ifAbsent === true ? Condition.absent : undefined,
+          idempotencyKey: idempotencyKey === undefined ? undefined : utf8(idempotencyKey),
         }),
       );
-      const { succeeded } = await this.#execute({
-        kind: OpKind.transaction,
-        keyspace,
-        key: entries[0].key,
-        transaction: { checks, success, failure: [] },
-        idempotencyKey: idempotencyKey === undefined ? undefined : utf8(idempotencyKey),
-      });
       return succeeded ? 'written' : 'refused';
     } catch (error) {
       if (!(error instanceof HoldfastError)) throw error;
@@ -332,7 +334,7 @@ export class ClientStore implements AsyncDisposable {
   }
 
   /** For writes that combine conditions, or whose documents must stay as they are written. */
-  #execute(operation: KeyWrite | TransactionOperation): Promise<OpResult> {
+  #execute(operation: KeyWrite | ReturnType<typeof combinePuts>): Promise<OpResult> {
     if (typeof operation.keyspace === 'string') userKeyspace(operation.keyspace);
     return this.#client.execute(operation);
   }

@@ -37,6 +37,7 @@ export {
   type Operation,
   type OperationWithout,
   type PutOperation,
+  type PutRowsOperation,
   type RangeChangeOperation,
   type ReadFields,
   type RequestedCheck,
@@ -50,6 +51,7 @@ export {
   type WriteFields,
   type WriteMeter,
 } from './operation.ts';
+export { type RowsFields, toPutRows, toRowsTransaction } from './put-rows.ts';
 export { boundInKeyspace, rangeKey, readRangeKey } from './range-key.ts';
 export type { OperationTrace, SentFrame } from './trace.ts';
 export type {

@@ -214,6 +214,16 @@ export interface TransactionOperation extends BaseOperation<typeof OpKind.transa
   readonly isStatement?: boolean | undefined;
 }
 
+/** Many puts as one transaction, whose result has no steps. Over HTTP, a failed condition can end as `HF_PRECONDITION_FAILED`. */
+export interface PutRowsOperation extends BaseOperation<typeof OpKind.putRows>, WriteFields {
+  /** From `RowBlockBuilder`. `key` is its greatest one. */
+  readonly value: Uint8Array;
+  /** Nothing is written if a key has a value. */
+  readonly condition?: typeof Condition.absent | undefined;
+  /** Of all rows. Default: that of the keyspace. */
+  readonly ttlMs?: Ttl | undefined;
+}
+
 /** Finds the outcome of the write whose idempotency key is `key`. */
 export interface LookupOperation extends BaseOperation<typeof OpKind.lookup>, ReadFields {
   /** The range to ask. Default: all. */
@@ -266,6 +276,7 @@ type DataKinds =
   | ChangeSetOperation
   | DeleteRangeOperation
   | TransactionOperation
+  | PutRowsOperation
   | LookupOperation;
 type AllKinds = DataKinds | EvaluateOperation | RangeChangeOperation | RestoreRowsOperation;
 type FieldName<T> = T extends unknown ? keyof T : never;
@@ -336,7 +347,7 @@ export interface RequestedStep {
   readonly patchFlags?: number | undefined;
   /** See `TransactionStep.needsQuota`. @internal */
   readonly needsQuota?: boolean | undefined;
-  /** See `TransactionStep.omitsResult`. Over HTTP, a failed check can then end as `HF_PRECONDITION_FAILED`. @internal */
+  /** See `TransactionStep.omitsResult`. No effect over HTTP. @internal */
   readonly omitsResult?: boolean | undefined;
   /** Put, in place of `ttlMs`: the stored expiry of a row of a backup. See `TransactionStep.isRestored`. Not over HTTP. @internal */
   readonly restoredExpiry?: number | undefined;

@@ -54,10 +54,12 @@ export const OpKind = {
   maintenance: 21,
   /** Sets or removes the schema of the keyspace in the range of `key`: see `schema-record.ts` of `libs/base/catalog`. Returns where to continue. */
   schema: 22,
+  /** A transaction of puts as one block: see `row-block.ts`. Its key is the greatest one. From format 7 on. */
+  putRows: 23,
 } as const;
 export type OpKind = (typeof OpKind)[keyof typeof OpKind];
 /** The greatest number of a kind of operation. */
-export const OP_KIND_MAX = 22;
+export const OP_KIND_MAX = 23;
 
 /**
  * Steps of transactions that are no operations of their own. They share the numbers of {@link OpKind}.
@@ -166,20 +168,25 @@ export function mayCreateKey(kind: number): boolean {
   return writesValue(kind) || kind === OpKind.increment || kind === StepKind.patch;
 }
 
+/** True for operations that have checks and steps, or stand for them, and the response of a transaction. */
+export function isTransaction(kind: number): boolean {
+  return kind === OpKind.transaction || kind === OpKind.putRows;
+}
+
 /** True for writes that can have an idempotency key. */
 export function takesIdempotencyKey(kind: number): boolean {
   return (
     kind === OpKind.put ||
     kind === OpKind.delete ||
     kind === OpKind.increment ||
-    kind === OpKind.transaction ||
+    isTransaction(kind) ||
     kind === OpKind.deleteRange
   );
 }
 
 /** True for operations on the data of a keyspace. The others can also name deleted keyspaces, which no map has. */
 export function isOfData(kind: number): boolean {
-  return kind <= OpKind.deleteRange || kind === OpKind.changeSet;
+  return kind <= OpKind.deleteRange || kind === OpKind.changeSet || kind === OpKind.putRows;
 }
 
 /** True for operations that go through the log. */
@@ -188,7 +195,7 @@ export function isWrite(kind: number): boolean {
     kind === OpKind.put ||
     kind === OpKind.delete ||
     kind === OpKind.increment ||
-    kind === OpKind.transaction ||
+    isTransaction(kind) ||
     kind === OpKind.deleteRange ||
     kind === OpKind.dropKeyspace ||
     kind === OpKind.index ||
@@ -236,7 +243,7 @@ export function isOfInterval(kind: number): boolean {
 export function valueBytesLimit(kind: number, patchFlags?: number): number {
   if (isPatchedPut(patchFlags)) return PATCHED_PUT_BYTES_MAX;
   // A query inside a transaction has the keys of its pending writes.
-  if (kind === OpKind.transaction || kind === OpKind.query) return TRANSACTION_BYTES_MAX;
+  if (isTransaction(kind) || kind === OpKind.query) return TRANSACTION_BYTES_MAX;
   return kind === OpKind.restoreRows ? RESTORED_ROWS_BYTES_MAX : VALUE_BYTES_MAX;
 }
 

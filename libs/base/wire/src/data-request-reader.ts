@@ -13,6 +13,7 @@ import {
   isExport,
   isOfInterval,
   isOfRange,
+  isTransaction,
   isWrite,
   LEADERLESS_RANGE,
   OP_KIND_MAX,
@@ -133,7 +134,7 @@ export class DataRequestReader {
     }
     const valueLength = view.getUint32(at + OP.valueLength, true);
     if (valueLength > VALUE_BYTES_MAX) {
-      const isBatch = kind === OpKind.transaction || kind === OpKind.restoreRows;
+      const isBatch = isTransaction(kind) || kind === OpKind.restoreRows;
       if (valueLength > valueBytesLimit(kind)) return isBatch ? 'HF_BATCH_TOO_LARGE' : 'HF_VALUE_TOO_LARGE';
     }
     if (kind === 0 || kind > OP_KIND_MAX) return 'HF_UNSUPPORTED';
@@ -151,6 +152,8 @@ export class DataRequestReader {
       view.getUint8(at + OP.idempotencyLength) |
       view.getUint8(at + OP.contentTypeLength);
     if (kind === OpKind.deleteRange && view.getUint8(at + OP.condition) !== 0) return 'HF_BAD_REQUEST';
+    if (kind === OpKind.putRows && view.getUint8(at + OP.condition) > Condition.absent)
+      return 'HF_BAD_REQUEST';
     if (kind === OpKind.changeSet && this.rangeId(index) !== LEADERLESS_RANGE) return 'HF_UNSUPPORTED';
     const isOfKeyspace =
       kind === OpKind.dropKeyspace ||

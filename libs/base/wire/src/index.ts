@@ -32,6 +32,7 @@ export {
   isOfRange,
   isStepKind,
   changesKey,
+  isTransaction,
   isWrite,
   mayCreateKey,
   findReturned,
@@ -192,6 +193,15 @@ export {
   StoredRowsReader,
   STORED_ROWS_BYTES_MAX,
 } from './stored-rows.ts';
+export {
+  type BlockRow,
+  countRows,
+  listRows,
+  ROW_BLOCK_VERSION,
+  RowBlockBuilder,
+  RowBlockReader,
+  verifyRowBlock,
+} from './row-block.ts';
 export { asksForTime, ClockHealth, encodeTimePing, encodeTimePong, readTimePong } from './time-ping.ts';
 export {
   type CheckStep,

@@ -23,6 +23,9 @@ export const VALUE_BYTES_MAX = 1024 * 1024;
 export const PATCHED_PUT_BYTES_MAX = 1536 * 1024;
 /** Steps of one transaction, checks included. */
 export const TRANSACTION_STEPS_MAX = 21_000;
+
+/** Most keys of one `POST …/keys`. With a check for each, they still fit into a transaction. */
+export const ROW_BLOCK_ROWS_MAX = 10_000;
 /**
  * The same until the upgrade from 0.1.0 is finalized.
  *

@@ -17,7 +17,7 @@ import { INDEX_STATE_NAMES } from './maintenance-response.ts';
  */
 const HASH_OF_VERSION: Readonly<Record<number, string>> = {
   6: '7c067b6defa4e5ef',
-  7: 'b3cb58f3d68c1f5c',
+  7: 'c2b24faef3b46e48',
 };
 
 /** The schemas without comments and spaces, and the numbers that are defined in TypeScript. */

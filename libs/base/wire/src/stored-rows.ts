@@ -6,7 +6,7 @@ import type { RowSpan } from './scan-rows.ts';
 import { isU53, putU53 } from './u53.ts';
 
 /**
- * Stored versions of keys, for backups. Each has a head, the key and the stored value, without gaps. They are in key
+ * Stored versions of keys, for backups and for blocks of new rows. Each has a head, the key and the stored value, without gaps. They are in key
  * order, and the versions of one key are from new to old.
  *
  * ```
@@ -62,6 +62,18 @@ export class StoredRowsBuilder {
     if (value !== undefined) bytes.set(value, at + key.length);
   }
 
+  /** Adds a value that does not expire, without a revision. */
+  addValue(key: Uint8Array, contentType: Uint8Array, value: Uint8Array): void {
+    const keyAt = this.#head(key.length, 2 + contentType.length + value.length, 0, true);
+    const { bytes } = this.#rows;
+    const at = keyAt + key.length;
+    bytes.set(key, keyAt);
+    bytes[at] = 0;
+    bytes[at + 1] = contentType.length;
+    bytes.set(contentType, at + 2);
+    bytes.set(value, at + 2 + contentType.length);
+  }
+
   /**
    * Adds a row of the tree from the buffer in which it is, without the flags that only the tree has.
    * @param keySkip first bytes of the key to omit
@@ -109,6 +121,8 @@ export class StoredRowsBuilder {
 
 /** Iterates over stored rows in place: `while (rows.next()) rows.key …`. Accessors return views. */
 export class StoredRowsReader {
+  /** The position of the current row, from 0. */
+  index = -1;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
   #start = 0;
@@ -136,7 +150,8 @@ export class StoredRowsReader {
   next(): boolean {
     const bytes = this.#bytes;
     const start = this.#end;
-    if (start === bytes.length) return false;
+    if (start >= bytes.length) return false;
+    this.index++;
     if (this.#isChecked) {
       this.#start = start;
       this.#keyStart = start + HEAD_BYTES;

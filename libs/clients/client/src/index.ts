@@ -151,6 +151,7 @@ export {
   type TransactionState,
   sumOfChanges,
 } from '@holdfast/query';
+export { combinePuts } from './base/combine-puts.ts';
 export { checkedStep } from './base/refusal.ts';
 export { type KeyspaceJson, keyspaceJson, type ReplicaJson, replicaJson } from './http/keyspace-json.ts';
 export { GatewayError } from './http/gateway-error.ts';
@@ -233,6 +234,8 @@ export {
   type SentFrame,
   type Submitter,
   type Ticket,
+  toPutRows,
+  toRowsTransaction,
   type TransactionRequest,
   type Transport,
   type Ttl,

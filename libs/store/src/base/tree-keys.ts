@@ -64,6 +64,13 @@ export function dataKey(keyspace: KeyspaceId | number, userKey: Uint8Array): Uin
   return key;
 }
 
+/** As {@link dataKey}, in memory that it shares with other short-lived keys. */
+export function briefDataKey(keyspace: number, userKey: Uint8Array): Uint8Array {
+  const key = briefBytes(DATA_KEY_PREFIX_BYTES + userKey.length);
+  writeDataKey(key, 0, keyspace, userKey);
+  return key;
+}
+
 /** Compares the data key of (keyspace, user key) with a tree key: negative, zero or positive. */
 export function compareDataKey(keyspace: number, userKey: Uint8Array, key: Uint8Array): number {
   if (key.length === 0) return 1;

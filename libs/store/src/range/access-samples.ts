@@ -39,7 +39,7 @@ export class AccessSamples {
       this.queries.add({ start: key, end });
       return;
     }
-    const transaction = kind === OpKind.transaction ? toTransaction(reader, op) : undefined;
+    const transaction = toTransaction(reader, op);
     this.operations.add(
       transaction ? toAccess(transaction) : { keys: [key], work: isWrite(kind) ? WRITE_WORK : 1 },
     );

@@ -1,5 +1,7 @@
 import { hashBytes } from '@holdfast/io';
 import { type Entry, EntryKind } from '@holdfast/raft';
+import { RowBlockReader } from '@holdfast/wire';
+import { briefDataKey } from '../base/tree-keys.ts';
 import { CommandReader } from '../log/commands/command-reader.ts';
 import { MutationKind } from '../log/commands/command.ts';
 import { decodeVotes } from './state/transactions/votes.ts';
@@ -57,6 +59,9 @@ function readChanges({ kind, data }: Entry): Changes | 'any' {
     const command = new CommandReader(data);
     while (command.next()) {
       if (OF_ONE_KEY.has(command.kind)) hashes.add(hashBytes(command.key));
+      else if (command.kind === MutationKind.putRows)
+        for (const rows = new RowBlockReader(command.value); rows.next();)
+          hashes.add(hashBytes(briefDataKey(command.keyspace, rows.key)));
       else if (command.kind === MutationKind.decide)
         for (const { key } of decodeVotes(command.value).granted?.claims ?? []) hashes.add(hashBytes(key));
       else if (!OF_NO_KEY.has(command.kind)) return 'any';

@@ -23,6 +23,7 @@ import {
   Condition,
   isStatementStep,
   OpKind,
+  RowBlockReader,
   type Transaction,
   type TransactionStep,
   VALUE_BYTES_MAX,
@@ -31,6 +32,7 @@ import { patchDocument, toRow } from './state/writes/document-work.ts';
 import type { PlannedWrite } from './state/writes/planned-write.ts';
 import { isMarkedPlainJson, readLease } from '../base/stored-value.ts';
 import {
+  briefDataKey,
   DATA_KEY_PREFIX_BYTES,
   dataKey,
   isDataKey,
@@ -144,6 +146,23 @@ export class IndexCosts {
     isOwn: (step: TransactionStep) => boolean = () => true,
   ): number | Promise<number> {
     return finish(this.#ofTransaction(transaction, isOwn));
+  }
+
+  /** As {@link ofTransaction}, for a block of rows. @param areNew it is written only if it replaces no row */
+  ofBlock(keyspace: number, block: Uint8Array, areNew: boolean): number | Promise<number> {
+    return finish(this.#ofBlock(keyspace, block, areNew));
+  }
+
+  *#ofBlock(keyspace: number, block: Uint8Array, areNew: boolean): Work<number> {
+    let [steps, count] = [0, 0];
+    for (const rows = new RowBlockReader(block); rows.next(); count++) {
+      if (count > 0 && steps > TRANSACTION_INDEX_STEPS_MAX) return steps;
+      const key = briefDataKey(keyspace, rows.key);
+      const old = areNew ? undefined : yield* awaited(this.#tree.get(key));
+      if (old !== undefined) steps += yield* awaited(this.ofStored(key, old.value));
+      steps += yield* this.#ofVersion(key, block.subarray(rows.contentStart, rows.valueEnd));
+    }
+    return count > 1 ? steps : Math.min(steps, TRANSACTION_INDEX_STEPS_MAX);
   }
 
   *#ofTransaction(

@@ -22,6 +22,7 @@ const API_KEY: Json = {
     name: text,
     tenant: text,
     state: { type: 'string', enum: ['active', 'expired', 'revoked'] },
+    suspended: { type: 'boolean', description: 'True for an active key that a recovery has suspended.' },
     grants: { ...GRANTS, items: { ...GRANT, properties: { ...GRANT.properties, ended: ENDED } } },
     limits: LIMITS,
     created_at: TIME,

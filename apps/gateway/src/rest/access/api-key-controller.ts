@@ -194,7 +194,9 @@ export class ApiKeyController {
     records: readonly ApiKeyRecord[],
   ): Promise<Record<string, unknown>[]> {
     const ended = await apiKeys.store.findEndedGrants(records);
-    return Promise.all(records.map((record, i) => this.#withLastUse(apiKeys, record, ended[i])));
+    const keys = await Promise.all(records.map((record, i) => this.#withLastUse(apiKeys, record, ended[i])));
+    if (!(await apiKeys.store.isSuspended())) return keys;
+    return keys.map((key) => (key['state'] === 'active' ? { ...key, suspended: true } : key));
   }
 
   /** The uses at this gateway are known at once, and those at others after a minute. */

@@ -1,13 +1,15 @@
-import { RequireToken } from '@holdfast/access';
-import type { OpResult, RequestedStep } from '@holdfast/client';
+import { type Caller, findSpan, RequireToken, type Span } from '@holdfast/access';
+import { type OpResult, toPutRows, toRowsTransaction } from '@holdfast/client';
 import { Endpoint, Resource, RouteOptions } from '@holdfast/http';
 import { flag, json, parameter, REQUEST_ID, success, toJsonSchema } from '@holdfast/http/openapi';
 import {
   badRequest,
   Condition,
   HoldfastError,
+  listRows,
   nameFailedRow,
   OpKind,
+  ROW_BLOCK_ROWS_MAX,
   TRANSACTION_BYTES_MAX,
 } from '@holdfast/wire';
 import { Controller, HttpCode, Post, Req, Res } from '@nestjs/common';
@@ -32,7 +34,7 @@ import { TIME_TO_LIVE } from './key-docs.ts';
 import { KeyReply, writtenFields } from './key-reply.ts';
 import { revisionSchema } from './key-schema.ts';
 import { parseKeyspaceName } from './key-target.ts';
-import { nameRow, readValueObject, VALUE_OBJECT_KEYS_MAX } from './value-object.ts';
+import { nameRow, readValueObject } from './value-object.ts';
 
 const PARAMETERS: ReadonlySet<string> = new Set(['if_absent', 'ttl']);
 
@@ -48,8 +50,8 @@ export class ManyKeysController {
     operationId: 'putKeys',
     summary: 'Write many JSON values, all or none',
     description:
-      `The body is an object with up to ${VALUE_OBJECT_KEYS_MAX} keys and their values, which are stored as they are written. ` +
-      'It is one transaction, and has the limits of one. This is the fastest way to load data.',
+      `The body is an object with up to ${ROW_BLOCK_ROWS_MAX} keys and their values, which are stored as they are written. ` +
+      'It is one transaction, so it has the limits of one, and is not for leaderless keyspaces. This is the fastest way to load data.',
     parameters: [
       KEYSPACE,
       parameter('query', 'if_absent', 'Only when none of the keys has a value.', flag),
@@ -83,47 +85,58 @@ export class ManyKeysController {
     refuseCoordination(headers, 'a write of many keys');
     if ((headers['if-match'] ?? headers['if-none-match']) !== undefined)
       throw badRequest('If-Match and If-None-Match apply to one key: use if_absent, or a transaction');
-    const reading = readValueObject(
-      readJsonBytes(request),
-      ttlMs(query.text('ttl'), headers['holdfast-ttl']),
-    );
-    const puts = await server.longWork.begin(reading);
-    const checks = query.flag('if_absent')
-      ? puts.map(({ key }) => ({ key, condition: Condition.absent }))
-      : [];
-    getRequestContext(request).admitOperations(puts.length);
-    client.submit(
-      {
-        kind: OpKind.transaction,
-        keyspace,
-        key: puts[0].key,
-        transaction: { checks, success: puts, failure: [] },
-        ...readIdempotency(request),
-        deadlineMs: readDeadline(request),
-      },
-      new ManyKeysReply(reply, puts),
-    );
+    const ttl = ttlMs(query.text('ttl'), headers['holdfast-ttl']);
+    const rows = await server.longWork.begin(readValueObject(readJsonBytes(request)));
+    const operation = toPutRows(rows, {
+      keyspace,
+      ttlMs: ttl,
+      condition: query.flag('if_absent') ? Condition.absent : undefined,
+      ...readIdempotency(request),
+      deadlineMs: readDeadline(request),
+    });
+    getRequestContext(request).admitOperations(rows.count);
+    const permitted = toPermitted(client.caller, keyspace, operation);
+    client.submit(permitted, new ManyKeysReply(reply, permitted));
   }
+}
+
+type RowsOperation = ReturnType<typeof toPutRows>;
+
+/**
+ * A block needs one grant for all keys between its rows, whereas steps are permitted one by one.
+ *
+ * @throws HoldfastError as a put of a row that the caller may not write
+ */
+function toPermitted(caller: Caller, keyspace: string, operation: RowsOperation): RowsOperation {
+  const mayWrite = (span: Span): boolean => caller.mayWrite({ name: keyspace }, span);
+  if (operation.kind === OpKind.putRows && mayWrite(findSpan(operation))) return operation;
+  const steps = operation.kind === OpKind.putRows ? toRowsTransaction(operation) : operation;
+  const denied = steps.transaction.success.find(({ key }) => !mayWrite({ key }));
+  // The check of `if_absent` would be refused first, as a read.
+  if (denied !== undefined) caller.permit({ kind: OpKind.put, keyspace, key: denied.key });
+  return steps;
 }
 
 /** The caller knows no steps, so errors name the row. */
 class ManyKeysReply extends KeyReply {
-  readonly #puts: readonly RequestedStep[];
+  readonly #listKeys: () => readonly { readonly key: Uint8Array }[];
 
-  constructor(reply: FastifyReply, puts: readonly RequestedStep[]) {
+  constructor(reply: FastifyReply, operation: RowsOperation) {
     super(reply);
-    this.#puts = puts;
+    // Permitting a transaction replaces its steps by some that name their keyspace.
+    const rows = operation.kind === OpKind.putRows ? operation.value : operation.transaction.success;
+    this.#listKeys = () => (rows instanceof Uint8Array ? listRows(rows) : rows);
   }
 
   protected answer(result: OpResult): void {
     if (result.succeeded)
       return this.sendWritten(writtenFields(result, []), `{"revision":${result.revision}}`);
     const { failedCheck = 0 } = result.transaction();
-    const detail = `${nameRow(this.#puts[failedCheck].key)} exists`;
+    const detail = `${nameRow(this.#listKeys()[failedCheck].key)} exists`;
     this.sendProblem(new HoldfastError('HF_PRECONDITION_FAILED', { detail }), []);
   }
 
   protected override refuse(error: HoldfastError, tag: number): void {
-    super.refuse(nameFailedRow(error, this.#puts), tag);
+    super.refuse(nameFailedRow(error, this.#listKeys()), tag);
   }
 }

@@ -1,6 +1,5 @@
 import { isUtf8 } from 'node:buffer';
-import { checkedStep, type RequestedStep } from '@holdfast/client';
-import { compareBytes, encodeUtf8, decodeUtf8, equalBytes, formatKey, utf8 } from '@holdfast/io';
+import { encodeUtf8, decodeUtf8, formatKey, utf8 } from '@holdfast/io';
 import {
   Char,
   findJsonProblem,
@@ -16,27 +15,21 @@ import {
   type ErrorCode,
   HoldfastError,
   KEY_BYTES_MAX,
-  OpKind,
+  ROW_BLOCK_ROWS_MAX,
+  RowBlockBuilder,
   VALUE_BYTES_MAX,
 } from '@holdfast/wire';
-
-/** Most keys of one request. With a check for each, they still fit into a transaction. */
-export const VALUE_OBJECT_KEYS_MAX = 10_000;
 
 const JSON_TYPE = utf8('application/json');
 
 /**
- * Reads a JSON object as a put for each member, and yields after each. The puts are in the order of their keys, in which a tree takes
- * them fastest. Their keys and values are views of the body, which is scanned once.
+ * Reads a JSON object as a row for each member, and yields after each. The body is scanned once.
  *
  * @throws HoldfastError HF_BAD_REQUEST, HF_KEY_INVALID, HF_KEY_TOO_LARGE, HF_VALUE_TOO_LARGE, HF_BATCH_TOO_LARGE.
  */
-export function* readValueObject(
-  body: Uint8Array,
-  ttlMs: RequestedStep['ttlMs'],
-): Generator<undefined, readonly RequestedStep[], undefined> {
+export function* readValueObject(body: Uint8Array): Generator<undefined, RowBlockBuilder, undefined> {
   const end = body.length;
-  const puts: RequestedStep[] = [];
+  const rows = new RowBlockBuilder(2 * end);
   let at = skipSpace(body, 0, end);
   if (body[at] !== Char.openObject || !isUtf8(body)) throw explainSyntax(body);
   do {
@@ -45,27 +38,21 @@ export function* readValueObject(
     const valueAt = nameEnd < 0 ? -1 : skipColon(body, nameEnd, end);
     const valueEnd = valueAt < 0 ? -1 : skipValue(body, valueAt, end, 0);
     if (valueEnd < 0) throw explainSyntax(body);
-    if (puts.length === VALUE_OBJECT_KEYS_MAX)
+    if (rows.count === ROW_BLOCK_ROWS_MAX)
       throw new HoldfastError('HF_BATCH_TOO_LARGE', {
-        detail: `a request has at most ${VALUE_OBJECT_KEYS_MAX} keys`,
+        detail: `a request has at most ${ROW_BLOCK_ROWS_MAX} keys`,
       });
-    const key = readName(body, nameAt, nameEnd, puts.length + 1);
+    const key = readName(body, nameAt, nameEnd, rows.count + 1);
     if (valueEnd - valueAt > VALUE_BYTES_MAX)
       throw new HoldfastError('HF_VALUE_TOO_LARGE', {
         detail: `${nameRow(key)} has ${valueEnd - valueAt} bytes, and the limit is ${VALUE_BYTES_MAX}`,
       });
-    const value = body.subarray(valueAt, valueEnd);
-    puts.push(
-      checkedStep({ kind: OpKind.put, key, value, contentType: JSON_TYPE, ttlMs, omitsResult: true }, true),
-    );
+    rows.add(key, JSON_TYPE, body.subarray(valueAt, valueEnd));
     at = skipSpace(body, valueEnd, end);
     yield;
   } while (body[at] === Char.comma);
   if (body[at] !== Char.closeObject || skipSpace(body, at + 1, end) < end) throw explainSyntax(body);
-  puts.sort((a, b) => compareBytes(a.key, b.key));
-  const repeated = puts.find(({ key }, i) => i > 0 && equalBytes(key, puts[i - 1].key));
-  if (repeated !== undefined) throw badRequest(`the body has ${nameRow(repeated.key)} twice`);
-  return puts;
+  return rows;
 }
 
 export function nameRow(key: Uint8Array): string {

@@ -621,6 +621,8 @@ export type ApiKey = {
     readonly name: string;
     readonly tenant: string;
     readonly state: 'active' | 'expired' | 'revoked';
+    /** True for an active key that a recovery has suspended. */
+    readonly suspended?: boolean | undefined;
     /** What the key may do; nothing without any. */
     readonly grants: ReadonlyArray<{
         /** Each role includes those before it: monitor (no keys or values), read, write, admin. */

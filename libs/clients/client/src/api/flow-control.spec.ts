@@ -1,8 +1,14 @@
 import { AsyncLocalStorage } from 'node:async_hooks';
 import { decodeUtf8, EMPTY_BYTES, Prng } from '@holdfast/io';
 import type { StatementRequest } from '@holdfast/query';
-import type { Operation, OpResult, OpSink, Ticket } from '@holdfast/transport';
-import { HoldfastError } from '@holdfast/wire';
+import {
+  type Operation,
+  type OpResult,
+  type OpSink,
+  type Ticket,
+  toRowsTransaction,
+} from '@holdfast/transport';
+import { HoldfastError, OpKind } from '@holdfast/wire';
 import { beforeEach, describe, expect, it } from 'vitest';
 import { VirtualClock } from '../../testing/virtual-clock.ts';
 import { FLOW_OPERATION_BYTES, FLOW_WINDOW_BYTES } from '../base/limits.ts';
@@ -36,11 +42,12 @@ class ScriptedTransport {
   }
 
   submit(operation: Operation, sink: OpSink, tag: number): Ticket {
-    // The puts of a `setMany` share a transaction.
-    const steps = operation.transaction?.success ?? [];
+    // The puts of a `setMany` share a block.
+    const { transaction } = operation.kind === OpKind.putRows ? toRowsTransaction(operation) : operation;
+    const steps = transaction?.success ?? [];
     this.sent.push(...(steps.length > 1 ? steps : [operation]));
     const ticket = { serial: 0 };
-    const fate = this.fate(decodeUtf8(operation.key)!);
+    const fate = this.fate(decodeUtf8((steps.length > 1 ? steps[0] : operation).key)!);
     const end = (result: OpResult | HoldfastError): void => {
       cancel();
       this.#open.delete(ticket);

@@ -8,7 +8,8 @@ import type {
   Submitter,
   Ticket,
 } from '@holdfast/transport';
-import { type HoldfastError, OpKind } from '@holdfast/wire';
+import { HoldfastError, OpKind } from '@holdfast/wire';
+import { combinePuts } from '../base/combine-puts.ts';
 import { divideBySize } from '../base/request-size.ts';
 
 /**
@@ -29,7 +30,7 @@ interface Put extends Ticket {
 }
 
 /**
- * Sends many puts of one `setMany` as a transaction: one request, one idempotency key and one record, instead of one for each row. If
+ * Sends many puts of one `setMany` as one block: one request, one idempotency key and one record, instead of one for each row. If
  * the cluster refuses it, the puts are sent separately, so that each has its own outcome.
  *
  * Invariant: the puts in progress have the same keyspace and options, and different keys.
@@ -76,16 +77,7 @@ export class PutCombiner implements Submitter {
   }
 
   #sendTogether(puts: readonly Put[]): void {
-    const { keyspace, key, deadlineMs } = puts[0].request;
-    const success = puts.map(({ request: { kind, key: own, value, contentType, ttlMs, patchFlags } }) => ({
-      kind,
-      key: own,
-      value,
-      contentType,
-      ttlMs,
-      patchFlags,
-      omitsResult: true,
-    }));
+    const { deadlineMs } = puts[0].request;
     const sentMs = this.clock.monotonicMs();
     const done = (result: OpResult): void => {
       for (const { sink, tag } of puts) sink.done(result, tag);
@@ -99,19 +91,29 @@ export class PutCombiner implements Submitter {
         else put.sink.failed(error, put.tag);
       }
     };
-    const transaction = { checks: [], success, failure: [] };
-    this.#send(
-      puts,
-      { kind: OpKind.transaction, keyspace, key, transaction, deadlineMs },
-      { done, failed },
-      0,
-    );
+    let operation: Operation;
+    try {
+      operation = combine(puts.map(({ request }) => request));
+    } catch (error) {
+      if (!(error instanceof HoldfastError)) throw error;
+      return failed(error);
+    }
+    this.#send(puts, operation, { done, failed }, 0);
   }
 
   #send(puts: readonly Put[], operation: Operation, sink: OpSink, tag: number): void {
     const sent = this.#transport.submit(operation, sink, tag);
     for (const put of puts) [put.sent, put.sentSerial] = [sent, sent?.serial];
   }
+}
+
+/** @throws HoldfastError */
+function combine(puts: readonly PlainPut[]): Operation {
+  const [{ keyspace, key, ttlMs, patchFlags, deadlineMs }] = puts;
+  if (patchFlags === undefined) return combinePuts(puts, { keyspace, ttlMs, deadlineMs });
+  // The rows of a block cannot keep their expiry.
+  const transaction = { checks: [], success: puts, failure: [] };
+  return { kind: OpKind.transaction, keyspace, key, transaction, deadlineMs };
 }
 
 /** Whether a step of a transaction has the same effect and result. */

@@ -104,6 +104,8 @@ class RestResult implements OpResult {
   }
 }
 
+const WITHOUT_RESULTS = { succeeded: true, answer: { failedCheck: undefined, results: [] } };
+
 /** The result or the error of an operation, with its outcome. */
 export function readRestAnswer(operation: Operation, answer: HttpAnswer): OpResult | HoldfastError {
   const { status } = answer;
@@ -114,6 +116,8 @@ export function readRestAnswer(operation: Operation, answer: HttpAnswer): OpResu
     if (kind === OpKind.lookup) return readLookup(operation, answer);
     if (readRevision(answer) === 0) return strangerError(answer, writes);
     if (kind === OpKind.transaction) return readCommit(operation, answer);
+    if (kind === OpKind.putRows)
+      return new RestResult(operation, answer, true, { transaction: WITHOUT_RESULTS });
     if (findReturned(operation) !== undefined) return readPatched(operation, answer);
     return new RestResult(operation, answer, true);
   }

@@ -50,6 +50,7 @@ const METHODS: { readonly [K in OpKind]?: HttpRequest['method'] } = {
   [OpKind.delete]: 'DELETE',
   [OpKind.increment]: 'POST',
   [OpKind.transaction]: 'POST',
+  [OpKind.putRows]: 'POST',
   [OpKind.scan]: 'GET',
   [OpKind.deleteRange]: 'DELETE',
   [OpKind.lookup]: 'GET',
@@ -119,20 +120,14 @@ export function restRequest(operation: Operation, leftMs: number): HttpRequest {
   const { kind, keyspace, key, value, contentType, ttlMs } = operation;
   const headers = Object.assign(commonHeaders(leftMs), idempotencyHeaders(operation));
   if (RETURN_VALUES.has(kind)) Object.assign(headers, EXACT_VALUES);
+  if (kind === OpKind.putRows) {
+    headers['content-type'] = JSON_TYPE;
+    if (ttlMs !== undefined) headers['holdfast-ttl'] = formatTtl(ttlMs);
+    const target = `${keyspacePath(String(keyspace))}/keys${operation.condition ? '?if_absent=true' : ''}`;
+    return { method: 'POST', target, headers, body: encodeValues(value) };
+  }
   if (kind === OpKind.transaction) {
     headers['content-type'] = JSON_TYPE;
-    const values = encodeValues(operation);
-    if (values !== undefined) {
-      const [{ ttlMs: ofAll }] = operation.transaction.success;
-      if (ofAll !== undefined) headers['holdfast-ttl'] = formatTtl(ofAll);
-      const query = operation.transaction.checks.length > 0 ? '?if_absent=true' : '';
-      return {
-        method: 'POST',
-        target: `${keyspacePath(String(keyspace))}/keys${query}`,
-        headers,
-        body: values,
-      };
-    }
     const { acknowledge = [], failure } = operation.transaction;
     if (acknowledge.length > 0 && failure.length === 0) headers['holdfast-acknowledges'] = 'true';
     const body = utf8(transactionBody(operation));

@@ -188,9 +188,6 @@ export function readTransaction({ transaction }: Operation, body: Uint8Array): T
       else if (name === 'results') reader.array(() => sources.push(reader.source()));
     });
     reader.end();
-    // The response to `encodeValues` has only a revision.
-    if (succeeded === undefined && transaction.success.at(0)?.omitsResult === true)
-      return { succeeded: true, answer: { failedCheck: undefined, results: [] } };
     if (typeof succeeded !== 'boolean') return undefined;
     const steps = succeeded ? transaction.success : transaction.failure;
     if (sources.length !== steps.length) return undefined;

@@ -1,12 +1,13 @@
 import { type Cancel, type Clock, type Random, utf8, equalJitterMs } from '@holdfast/io';
-import type {
-  ReadyCallback,
-  Ticket,
-  Operation,
-  OpSink,
-  WatchHandle,
-  WatchQuery,
-  WatchSink,
+import {
+  type ReadyCallback,
+  type Ticket,
+  type Operation,
+  type OpSink,
+  toRowsTransaction,
+  type WatchHandle,
+  type WatchQuery,
+  type WatchSink,
 } from '@holdfast/transport';
 import { HoldfastError, OpKind } from '@holdfast/wire';
 import { closedError, FATAL } from '../base/error-classification.ts';
@@ -23,6 +24,7 @@ import type { HttpAnswer, HttpFailure } from './http-exchange.ts';
 import { readRestAnswer } from './rest-answer.ts';
 import { MigrationStreams } from './migration-streams.ts';
 import { RestCall } from './rest-call.ts';
+import { fitsValueObject } from './rest-values.ts';
 import { errorOfFailure } from './rest-problem.ts';
 import { unsupportedOverRest } from './rest-request.ts';
 import { RestWatch } from './rest-watch.ts';
@@ -168,7 +170,9 @@ export class RestTransport implements ControlledTransport {
     tag: number,
   ): RestCall | undefined {
     const { clock, deadlineMs } = this.#options;
-    const operation = this.#keys?.identify(given, deadlineMs) ?? given;
+    const sendable =
+      given.kind === OpKind.putRows && !fitsValueObject(given.value) ? toRowsTransaction(given) : given;
+    const operation = this.#keys?.identify(sendable, deadlineMs) ?? sendable;
     const refusal = this.#calls.isClosed
       ? closedError()
       : (validateOperation(operation) ?? unsupportedOverRest(operation) ?? this.#calls.overload);

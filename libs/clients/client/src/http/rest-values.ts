@@ -1,64 +1,43 @@
-import { briefBytes, decodeUtf8, equalBytes, utf8 } from '@holdfast/io';
+/** A block of rows as the body of `POST …/keys`: an object with the value of each key. */
+import { briefBytes, decodeUtf8, utf8 } from '@holdfast/io';
 import { Char, skipPlain, skipSpace } from '@holdfast/json';
-import type { RequestedCheck, RequestedStep, TransactionOperation } from '@holdfast/transport';
-import { Condition, OpKind } from '@holdfast/wire';
+import { RowBlockReader } from '@holdfast/wire';
 
-const JSON_TYPE = utf8('application/json');
-/** Two quotes, a colon, and a comma or the closing brace. */
-const MEMBER_BYTES = 4;
+/** How a stored value of JSON goes on after its flags. */
+const JSON_HEAD = utf8('\x10application/json');
 
-/**
- * The body of `POST …/keys`: an object with the value of each key. Undefined unless that route does the same as the transaction, and
- * keeps its bytes: it has puts of JSON that need no results, and either no checks or one for each put, that its key is absent.
- *
- * Invariant: such puts have different keys, and their transaction has no fences or messages.
- */
-export function encodeValues({
-  transaction,
-}: Pick<TransactionOperation, 'transaction'>): Uint8Array | undefined {
-  const { checks, success, failure } = transaction;
-  const isAbsent = ({ keyspace, key, condition }: RequestedCheck, i: number): boolean =>
-    keyspace === undefined && condition === Condition.absent && equalBytes(key, success[i].key);
-  if (success.length === 0 || failure.length > 0) return undefined;
-  let length = 1;
-  for (const step of success) {
-    if (!isMember(step) || step.ttlMs !== success[0].ttlMs) return undefined;
-    length += MEMBER_BYTES + step.key.length + step.value.length;
+/** Whether the object keeps the bytes of all rows: their values are JSON, and their keys are text that needs no escapes. */
+export function fitsValueObject(block: Uint8Array): boolean {
+  for (const rows = new RowBlockReader(block); rows.next();) {
+    const { keyStart, valueStart, contentStart, valueEnd } = rows;
+    for (let i = 0; i < JSON_HEAD.length; i++) if (block[valueStart + 1 + i] !== JSON_HEAD[i]) return false;
+    // White space around a value would belong to the object.
+    if (skipSpace(block, contentStart, valueEnd) > contentStart) return false;
+    if (skipSpace(block, valueEnd - 1, valueEnd) === valueEnd) return false;
+    let bits = 0;
+    for (let at = keyStart; at < valueStart; at++) bits |= block[at];
+    if (skipPlain(block, keyStart, valueStart) < valueStart) return false;
+    if (bits >= 0x80 && decodeUtf8(rows.key) === undefined) return false;
   }
-  if (checks.length > 0 && (checks.length !== success.length || !checks.every(isAbsent))) return undefined;
-  const body = briefBytes(length);
+  return true;
+}
+
+/** @param block has valid JSON, and {@link fitsValueObject} */
+export function encodeValues(block: Uint8Array): Uint8Array {
+  // The head of a row is longer than the punctuation of a member.
+  const body = briefBytes(block.length);
   let at = 0;
-  for (const { key, value } of success as readonly Member[]) {
+  for (const rows = new RowBlockReader(block); rows.next();) {
+    const { keyStart, valueStart, contentStart, valueEnd } = rows;
     body[at] = at === 0 ? Char.openObject : Char.comma;
     body[at + 1] = Char.quote;
-    body.set(key, at + 2);
-    at += MEMBER_BYTES + key.length;
-    body[at - 2] = Char.quote;
-    body[at - 1] = Char.colon;
-    body.set(value, at);
-    at += value.length;
+    at += 2;
+    for (let from = keyStart; from < valueStart; from++) body[at++] = block[from];
+    body[at++] = Char.quote;
+    body[at++] = Char.colon;
+    body.set(block.subarray(contentStart, valueEnd), at);
+    at += valueEnd - contentStart;
   }
   body[at] = Char.closeObject;
-  return body;
-}
-
-type Member = RequestedStep & { readonly value: Uint8Array };
-
-function isMember(step: RequestedStep): step is Member {
-  const { kind, key, value, contentType } = step;
-  if (kind !== OpKind.put || step.omitsResult !== true || value === undefined || contentType === undefined)
-    return false;
-  if ((step.keyspace ?? step.patchFlags ?? step.lease) !== undefined || !equalBytes(contentType, JSON_TYPE))
-    return false;
-  // White space around a value would belong to the object.
-  const isTrimmed =
-    skipSpace(value, 0, 1) === 0 && skipSpace(value, value.length - 1, value.length) < value.length;
-  return isTrimmed && isName(key);
-}
-
-/** Whether the key is text that needs no escapes. */
-function isName(key: Uint8Array): boolean {
-  let bits = 0;
-  for (const byte of key) bits |= byte;
-  return skipPlain(key, 0, key.length) === key.length && (bits < 0x80 || decodeUtf8(key) !== undefined);
+  return body.subarray(0, at + 1);
 }

@@ -92,11 +92,15 @@ export class ApiKeyStore {
     return this.#change(id, (record) => rotateRecord(record, digest, rotation, nowMs));
   }
 
+  /** Whether a recovery has suspended all stored credentials. */
+  async isSuspended(): Promise<boolean> {
+    return (await this.#records.get(CREDENTIAL_SUSPENSION_KEY)) !== undefined;
+  }
+
   /** Ends the suspension of all stored credentials, which a recovery has begun. @returns whether there was one */
   async resume(): Promise<boolean> {
-    const key = CREDENTIAL_SUSPENSION_KEY;
-    if ((await this.#records.get(key)) === undefined) return false;
-    await this.#records.change({ checks: [], steps: [{ key }] });
+    if (!(await this.isSuspended())) return false;
+    await this.#records.change({ checks: [], steps: [{ key: CREDENTIAL_SUSPENSION_KEY }] });
     return true;
   }
 

@@ -8,7 +8,7 @@ import type {
   RequestedStep,
   TransactionRequest,
 } from '@holdfast/client';
-import { crc32, EMPTY_BYTES, encodeUtf8, type KeyspaceId, prefixEnd, utf8 } from '@holdfast/io';
+import { crc32, EMPTY_BYTES, encodeUtf8, type KeyspaceId, keySuccessor, prefixEnd, utf8 } from '@holdfast/io';
 import {
   countStatementReads,
   describeMissingKeyspace,
@@ -17,6 +17,7 @@ import {
   HoldfastError,
   isWrite,
   OpKind,
+  RowBlockReader,
 } from '@holdfast/wire';
 import type { Accounts } from '../usage/accounts.ts';
 import { AccessDenied, type MissingRight } from './access-denied.ts';
@@ -41,6 +42,7 @@ export interface RequestedOperation {
   /** Its name; replaced by the id of the grant when it is permitted. */
   keyspace: string | KeyspaceId;
   readonly key: Uint8Array;
+  readonly value?: Uint8Array | undefined;
   /** Scan: empty for the end of the keyspace. */
   readonly endKey?: Uint8Array | undefined;
   transaction?: TransactionRequest | undefined;
@@ -170,7 +172,7 @@ export class Caller {
   permit<T extends RequestedOperation>(
     operation: T,
   ): Omit<T, 'keyspace'> & Pick<RequestedOperation, 'keyspace'> {
-    const { kind, key, endKey, transaction, fence, lease } = operation;
+    const { kind, transaction, fence, lease } = operation;
     const keyspace = nameIn(operation.keyspace);
     operation.tenant = this.tenant;
     operation.meter = this;
@@ -190,8 +192,7 @@ export class Caller {
       this.#usage?.operation(kind);
       return operation;
     }
-    const isInterval = kind === OpKind.scan || kind === OpKind.deleteRange;
-    const span: Span = isInterval ? { start: key, end: endKey ?? EMPTY_BYTES } : { key };
+    const span = findSpan(operation);
     operation.keyspace = this.#demand(isWrite(kind) ? 'write' : 'read', keyspace, span);
     if (returnsValue(operation)) this.#onAccess?.('read', keyspace);
     if (fence !== undefined) operation.fence = this.permitName('read', fence);
@@ -404,4 +405,18 @@ function refusal(
     case 'forbidden':
       return new AccessDenied('HF_FORBIDDEN', missing);
   }
+}
+
+/** The keys that an operation other than a transaction can reach. A block needs the right to all keys between its rows. */
+export function findSpan({
+  kind,
+  key,
+  endKey = EMPTY_BYTES,
+  value = EMPTY_BYTES,
+}: Pick<RequestedOperation, 'kind' | 'key' | 'endKey' | 'value'>): Span {
+  if (kind === OpKind.scan || kind === OpKind.deleteRange) return { start: key, end: endKey };
+  if (kind !== OpKind.putRows) return { key };
+  const rows = new RowBlockReader(value);
+  rows.next();
+  return { start: rows.key, end: keySuccessor(key) };
 }

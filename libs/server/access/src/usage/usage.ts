@@ -33,6 +33,7 @@ const SLOT_OF_KIND: Readonly<Partial<Record<OpKind, number>>> = {
   [OpKind.dropKeyspace]: SLOT.deletes,
   [OpKind.increment]: SLOT.increments,
   [OpKind.transaction]: SLOT.transactions,
+  [OpKind.putRows]: SLOT.transactions,
   [OpKind.lookup]: SLOT.lookups,
 };
 

@@ -74,7 +74,7 @@ export class Checkpoint<T> {
         ...this.#place,
         transaction: {
           checks: [{ ...this.#place, ...isUnchanged }, ...checks],
-          success: [{ ...this.#place, ...put }, ...writes],
+          success: [{ ...this.#place, ...put }, ...writes].map((step) => ({ ...step, omitsResult: true })),
           failure: [],
         },
       })

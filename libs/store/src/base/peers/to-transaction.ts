@@ -1,4 +1,15 @@
-import { type DataRequestReader, ProtocolError, readTransaction, type Transaction } from '@holdfast/wire';
+import { EMPTY_BYTES } from '@holdfast/io';
+import {
+  Condition,
+  type DataRequestReader,
+  isTransaction,
+  listRows,
+  OpKind,
+  ProtocolError,
+  readTransaction,
+  type Transaction,
+  verifyRowBlock,
+} from '@holdfast/wire';
 
 /** A request asks for its transaction many times. From this size on, it is decoded once. Bytes. */
 const KEPT_BYTES_MIN = 16 * 1024;
@@ -7,16 +18,17 @@ const KEPT = new WeakMap<
   { readonly bytes: Uint8Array; readonly transaction: Transaction }
 >();
 
-/** The transaction of an operation; undefined when its bytes are invalid. */
+/** The transaction of an operation; undefined when it is of another kind, or its bytes are invalid. */
 export function toTransaction(reader: DataRequestReader, op: number): Transaction | undefined {
+  if (!isTransaction(reader.kind(op))) return undefined;
   try {
     const bytes = reader.value(op);
-    if (bytes.length < KEPT_BYTES_MIN) return readTransaction(bytes);
+    if (bytes.length < KEPT_BYTES_MIN) return decode(reader, op, bytes);
     const kept = KEPT.get(reader);
     // A reader that is retained moves its bytes.
     if (kept?.bytes.buffer === bytes.buffer && kept.bytes.byteOffset === bytes.byteOffset)
       return kept.transaction;
-    const transaction = readTransaction(bytes);
+    const transaction = decode(reader, op, bytes);
     KEPT.set(reader, { bytes, transaction });
     return transaction;
   } catch (error) {
@@ -24,4 +36,25 @@ export function toTransaction(reader: DataRequestReader, op: number): Transactio
     if (error instanceof ProtocolError) return undefined;
     throw error;
   }
+}
+
+/** @throws ProtocolError */
+function decode(reader: DataRequestReader, op: number, bytes: Uint8Array): Transaction {
+  if (reader.kind(op) === OpKind.transaction) return readTransaction(bytes);
+  verifyRowBlock(bytes, reader.key(op));
+  const [keyspace, condition] = [reader.keyspaceId(op), reader.condition(op)];
+  const [ttlMs, ttlByDefault] = [reader.ttlMs(op), reader.ttlByDefault(op)];
+  const success = listRows(bytes).map(({ key, contentType, value }) => ({
+    kind: OpKind.put,
+    keyspace,
+    key,
+    contentType,
+    value,
+    ttlMs,
+    ttlByDefault,
+    omitsResult: true,
+  }));
+  const checked = condition === Condition.none ? [] : success;
+  const checks = checked.map(({ key }) => ({ keyspace, key, condition, revision: 0, value: EMPTY_BYTES }));
+  return { checks, success, failure: [] };
 }

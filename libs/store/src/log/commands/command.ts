@@ -25,6 +25,7 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * schema         tree key            a `SchemaChange` of the keyspace, for the range that has the key; only op
  * restoreStep    first tree key      a `RestoreRequest`; only op
  * restoreRows    first tree key      u8 `RestoreFlag`s | stored rows of the keyspace; only op
+ * putRows        last tree key       a block of rows, see `row-block.ts` of `libs/base/wire`; only op. Its condition applies to each key
  * prepare                            `PrepareHead`: applies to the next ops, one transaction for each member of the group. They
  *                                    lock their keys and write nothing yet
  * decide                             `Votes`: applies to the next op, a transaction. It also applies to
@@ -133,6 +134,8 @@ export const MutationKind = {
   schema: 33,
   /** Last step of a transaction, from version 7 on: returns its value, and only a success is recorded. */
   result: 34,
+  /** A transaction of puts as one block, from version 7 on. */
+  putRows: 35,
 } as const;
 export type MutationKind = (typeof MutationKind)[keyof typeof MutationKind];
 

@@ -59,6 +59,7 @@ const OP_KINDS: Readonly<Record<AnsweredKind, OpKind>> = {
   [MutationKind.delete]: OpKind.delete,
   [MutationKind.increment]: OpKind.increment,
   [MutationKind.transaction]: OpKind.transaction,
+  [MutationKind.putRows]: OpKind.transaction,
   [MutationKind.deleteRange]: OpKind.deleteRange,
   [MutationKind.dropKeyspace]: OpKind.dropKeyspace,
   [MutationKind.index]: OpKind.index,

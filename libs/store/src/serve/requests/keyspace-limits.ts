@@ -2,6 +2,7 @@ import {
   type DataRequestReader,
   describeExcess,
   type ErrorCode,
+  isTransaction,
   type Keyspace,
   mayCreateKey,
   OpKind,
@@ -41,7 +42,7 @@ export function findExcess(
   keyspaces: Pick<Catalog, 'getLimits' | 'findFull' | 'findRecovering'>,
 ): Excess | undefined {
   const kind = reader.kind(op);
-  if (kind !== OpKind.transaction) {
+  if (!isTransaction(kind)) {
     const step = { kind, keyspace: reader.keyspaceId(op), key: reader.key(op), value: reader.value(op) };
     return (
       excessOfStep(step, keyspaces.getLimits) ??

@@ -38,6 +38,7 @@ export function blockerOfWrite(
   };
   const keyspace = reader.keyspaceId(op);
   switch (reader.kind(op)) {
+    case OpKind.putRows:
     case OpKind.transaction: {
       const transaction = toTransaction(reader, op);
       const steps = transaction && [...transaction.checks, ...transaction.success, ...transaction.failure];
@@ -76,7 +77,7 @@ export function describeWrite(
   if (kind === OpKind.deleteRange) return { keys: toInterval(reader, op) };
   if (kind === OpKind.put || kind === OpKind.delete || kind === OpKind.increment)
     return { keys: [dataKey(reader.keyspaceId(op), reader.key(op))] };
-  const transaction = kind === OpKind.transaction ? toTransaction(reader, op) : undefined;
+  const transaction = toTransaction(reader, op);
   if (transaction === undefined) return { keys: [] };
   const writes = allSteps(transaction).filter((step) => changesKey(step.kind));
   return {

@@ -2,6 +2,7 @@ import { EMPTY_BYTES, type KeyspaceId, equalBytes } from '@holdfast/io';
 import type { Tree } from '@holdfast/lsm';
 import {
   changesKey,
+  Condition,
   type DataRequestReader,
   DEADLINE_MS_DEFAULT,
   decodeSequencedKey,
@@ -11,12 +12,14 @@ import {
   IDEMPOTENCY_WINDOW_MS,
   hasSmallOutcome,
   isSequencedKey,
+  isTransaction,
   OpKind,
   RESTORING_DETAIL,
   allSteps,
   SMALL_TRANSACTION_STEPS_MAX,
   takesSequencedKey,
   type Transaction,
+  type TransactionStep,
   type UniqueValueConflict,
 } from '@holdfast/wire';
 import type { CommandBuilder } from '../../log/commands/command-builder.ts';
@@ -44,6 +47,7 @@ import { findExcess } from './keyspace-limits.ts';
 import { blockerOfWrite, describeWrite } from './lock-wait.ts';
 import { findMislabelled } from './mislabelled-puts.ts';
 import { READ_FAILURE } from '../../range/reads.ts';
+import { findBlock, proposeBlock } from './propose-block.ts';
 import { RequestFingerprints } from './request-fingerprint.ts';
 import { isReadOnly } from '../../control/transactions/read-only.ts';
 import { toTransaction } from '../../base/peers/to-transaction.ts';
@@ -126,6 +130,8 @@ export class WriteExecutor implements WriteProposer {
     const mislabelled = findMislabelled(reader, op, replica.descriptor);
     if (mislabelled !== undefined) return this.refuseByLimit(write, mislabelled);
     const keyspaces = this.keyspaces;
+    const block = findBlock(write, keyspaces);
+    if (block !== undefined) return this.#propose(write, block);
     const exceeds = keyspaces.hasLimits && findExcess(reader, op, keyspaces) !== undefined;
     if (exceeds || reader.exceedsLimits(op)) {
       this.#refuseExcess(write);
@@ -152,18 +158,17 @@ export class WriteExecutor implements WriteProposer {
     return true;
   }
 
-  #propose(write: PendingWrite): void {
+  /** @param block from {@link findBlock} */
+  #propose(write: PendingWrite, block?: Uint8Array): void {
     const { call, op, replica } = write;
-    const estimate = createEstimate(call.reader, op, replica);
-    if (estimate === undefined) {
-      this.#proposeNow(write);
-      return;
-    }
+    const propose = (): void => (block ? proposeBlock(this, write, block) : this.#proposeNow(write));
+    const estimate = createEstimate(call.reader, op, replica, block);
+    if (estimate === undefined) return propose();
     this.#admit(write, estimate, (steps) => {
       const excess = { code: 'HF_BATCH_TOO_LARGE', detail: TRANSACTION_INDEX_RULE } as const;
-      if (call.reader.kind(op) === OpKind.transaction && steps > TRANSACTION_INDEX_STEPS_MAX)
+      if (isTransaction(call.reader.kind(op)) && steps > TRANSACTION_INDEX_STEPS_MAX)
         this.refuseByLimit(write, excess);
-      else this.#proposeNow(write);
+      else propose();
     });
   }
 
@@ -420,7 +425,7 @@ export class WriteExecutor implements WriteProposer {
   #hasSpace(reader: DataRequestReader, op: number, replica: Replica): boolean {
     const diskSpace = this.#diskSpace;
     if (diskSpace.hasSpaceFor(replica, false)) return true;
-    const transaction = reader.kind(op) === OpKind.transaction ? toTransaction(reader, op) : undefined;
+    const transaction = toTransaction(reader, op);
     const isRecorded = isRecordedForLong(reader, op);
     if (transaction !== undefined) return diskSpace.admits(replica, transaction, false, isRecorded);
     if (reader.kind(op) === OpKind.delete || reader.kind(op) === OpKind.deleteRange) {
@@ -525,19 +530,23 @@ function createEstimate(
   reader: DataRequestReader,
   op: number,
   replica: Replica,
+  block: Uint8Array | undefined,
 ): IndexedWrite['estimate'] | undefined {
   const known = replica.admission.costs;
   if (known.isEmpty) return undefined;
-  const kind = reader.kind(op);
-  if (kind === OpKind.transaction) {
+  const [kind, keyspace] = [reader.kind(op), reader.keyspaceId(op)];
+  if (block !== undefined) {
+    const areNew = reader.condition(op) === Condition.absent;
+    return known.has(keyspace) ? (costs) => costs.ofBlock(keyspace, block, areNew) : undefined;
+  }
+  if (isTransaction(kind)) {
     const transaction = toTransaction(reader, op);
-    const isOwn = ({ keyspace, key }: { readonly keyspace: number; readonly key: Uint8Array }): boolean =>
-      rangeContains(replica.descriptor, keyspace, key);
+    const isOwn = (step: TransactionStep): boolean =>
+      rangeContains(replica.descriptor, step.keyspace, step.key);
     if (transaction === undefined) return undefined;
     const isIndexed = allSteps(transaction).some((step) => changesKey(step.kind) && known.has(step.keyspace));
     return isIndexed ? (costs) => costs.ofTransaction(transaction, isOwn) : undefined;
   }
-  const keyspace = reader.keyspaceId(op);
   const isOfRow = kind === OpKind.put || kind === OpKind.delete || kind === OpKind.increment;
   if (!isOfRow || !known.has(keyspace)) return undefined;
   return (costs) =>

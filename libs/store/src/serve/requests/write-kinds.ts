@@ -115,6 +115,8 @@ const KINDS: Readonly<Partial<Record<number, WriteKind>>> = {
     propose: proposeTransaction,
     answer: transacted,
   },
+  // Unless `findBlock` has taken it.
+  [OpKind.putRows]: { frees: never, propose: proposeTransaction, answer: transacted },
   [OpKind.deleteRange]: { frees: always, propose: proposeDeletion, answer: counted },
   [OpKind.dropKeyspace]: { frees: always, propose: proposeDrop, answer: counted },
   [OpKind.index]: {

@@ -3,7 +3,6 @@ import {
   allSteps,
   describeFailedStep,
   ERRORS,
-  OpKind,
   RESTORING_DETAIL,
   RECORD_PAYLOAD_BYTES_MAX,
 } from '@holdfast/wire';
@@ -105,8 +104,7 @@ export class CallWriteWaiter implements WriteWaiter {
     } else if (verdict === 'applied') {
       findWriteKind(call.reader, op).answer(call, op, outcome, flags);
     } else if (isDocumentVerdict(verdict)) {
-      const transaction =
-        call.reader.kind(op) === OpKind.transaction ? toTransaction(call.reader, op) : undefined;
+      const transaction = toTransaction(call.reader, op);
       // A client session keeps no reasons.
       const reason = decodeUtf8(outcome.payload) || ERRORS[VERDICT_CODE[verdict]].description;
       const isOfStep =

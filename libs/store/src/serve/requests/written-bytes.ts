@@ -5,6 +5,7 @@ import {
   mayCreateKey,
   OpKind,
   readTransactionAnswer,
+  RowBlockReader,
 } from '@holdfast/wire';
 import { toTransaction } from '../../base/peers/to-transaction.ts';
 
@@ -25,6 +26,10 @@ export function measureWrite(
   feeds: FeedPrefixes,
 ): number {
   const kind = reader.kind(op);
+  if (kind === OpKind.putRows) {
+    const isRefused = answer !== undefined && readTransactionAnswer(answer).failedCheck !== undefined;
+    return isRefused ? 0 : measureBlock(reader.value(op), feeds.get(reader.keyspaceId(op)));
+  }
   if (kind !== OpKind.transaction) {
     if (!mayCreateKey(kind) && kind !== OpKind.changeSet) return 0;
     const bytes = reader.keyLength(op) + reader.valueLength(op);
@@ -43,6 +48,15 @@ export function measureWrite(
     if (!mayCreateKey(step.kind) || (isStatementStep(step) && storedBytes === undefined)) continue;
     const bytes = step.key.length + (storedBytes ?? step.value.length);
     sum += bytes * countCopies(step.key, feeds.get(step.keyspace));
+  }
+  return sum;
+}
+
+function measureBlock(block: Uint8Array, prefixes: readonly Uint8Array[] | undefined): number {
+  let sum = 0;
+  for (const rows = new RowBlockReader(block); rows.next();) {
+    const bytes = rows.keyBytes + rows.valueEnd - rows.contentStart;
+    sum += prefixes === undefined ? bytes : bytes * countCopies(rows.key, prefixes);
   }
   return sum;
 }

@@ -15,6 +15,7 @@ import {
   prepareAlone,
   prepareGroup,
   put,
+  putRows,
   readCheck,
   resolveGroup,
   setSchema,
@@ -563,6 +564,16 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
     createOptimistically('1', '2'),
   ],
   'puts without results record only their greatest key': [put(['{}']), load('2', '0'), load('1', '3')],
+  'blocks of rows': [
+    ...createIndex(1, ['+a']),
+    setSchema('{"properties":{"a":{"type":"integer"}}}'),
+    putRows('unused', { 1: 1, 3: 3 }, true),
+    putRows('unused', { 1: 1, 3: 3 }, true),
+    putRows('existing', { 0: 0, 3: 4 }, true),
+    putRows('between', { 0: 0, 2: 2 }, true),
+    putRows('replacing', { 2: 5, 4: 4 }),
+    putRows('invalid', { 4: 6, 5: 'five' }),
+  ],
   'the keys of a table': [
     setSchema('{}', [
       { name: 'p', type: 'N' },

@@ -33,6 +33,7 @@ import {
   encodeStatementStep,
   FINGERPRINT_BYTES,
   PatchFlag,
+  RowBlockBuilder,
   VALUE_BYTES_MAX,
 } from '@holdfast/wire';
 import { COMMAND_VERSION_MAX } from '../../../src/base/format-version.ts';
@@ -397,6 +398,27 @@ export function load(...keys: readonly string[]): Command {
       command.transaction(0, keys.length, 0);
       for (const key of keys)
         command.put(KEYSPACE, utf8(key), utf8(JSON_TYPE), utf8('{}'), 0, ConditionKind.none, 0, true);
+    },
+  ];
+}
+
+/** A block of rows with the field `a`, under an idempotency key. */
+export function putRows(name: string, rows: Readonly<Record<string, unknown>>, ifAbsent = false): Command {
+  return [
+    `block ${name} of ${JSON.stringify(rows)}${ifAbsent ? ' if absent' : ''}`,
+    (command) => {
+      const builder = new RowBlockBuilder(64);
+      for (const [key, a] of Object.entries(rows))
+        builder.add(utf8(key), utf8(JSON_TYPE), utf8(JSON.stringify({ a })));
+      const { block, lastKey } = builder.finish();
+      command.idempotencyKey(utf8(name), new Uint8Array(FINGERPRINT_BYTES), 2 ** 45, false);
+      command.write(
+        MutationKind.putRows,
+        KEYSPACE,
+        lastKey,
+        block,
+        ifAbsent ? ConditionKind.absent : ConditionKind.none,
+      );
     },
   ];
 }

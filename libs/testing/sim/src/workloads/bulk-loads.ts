@@ -1,14 +1,22 @@
-import { BatchWriteError, type Client, HoldfastError, type Keyspace, type Written } from '@holdfast/client';
+import {
+  BatchWriteError,
+  type Client,
+  combinePuts,
+  HoldfastError,
+  type Keyspace,
+  type Written,
+} from '@holdfast/client';
 import { type Random, randomChance, randomInteger, randomPick, utf8 } from '@holdfast/io';
-import { Condition, OpKind } from '@holdfast/wire';
+import { Condition } from '@holdfast/wire';
 import { Violation } from '../checkers/violation.ts';
 
 export const BULK_INDEX = 'by-batch';
 /** The first characters of the keys, which are in different ranges. */
 const PLACES = ['a', 'd', 'f', 'n', 't', 'z'];
-/** The keys that all calls of `setMany` compete for. So many rows become a transaction. */
-const SHARED_KEYS = Array.from({ length: 72 }, (_, i) => `${PLACES[i % PLACES.length]}~loaded/${i}`);
+/** The number of keys that calls of `setMany` compete for. So many rows become a block. */
+const SHARED_ROWS = 72;
 const SHARED_ROWS_MIN = 64;
+const IMPORTED_ROWS = 24;
 
 interface Row {
   readonly batch: number;
@@ -80,7 +88,9 @@ export class BulkLoads {
   }
 
   async #setMany(rows: Keyspace<Row>, random: Random, call: Call): Promise<void> {
-    const keys = SHARED_KEYS.slice(randomInteger(random, 0, SHARED_KEYS.length - SHARED_ROWS_MIN));
+    const places = drawPlaces(random);
+    const shared = Array.from({ length: SHARED_ROWS }, (_, i) => `${places[i % places.length]}~loaded/${i}`);
+    const keys = shared.slice(randomInteger(random, 0, SHARED_ROWS - SHARED_ROWS_MIN));
     const { batch, fates } = this.#begin(keys, false);
     const record = (results: readonly (Written | HoldfastError)[]): void => {
       for (const [i, result] of results.entries()) fates.set(keys[i], toFate(result));
@@ -108,22 +118,26 @@ export class BulkLoads {
   }
 
   async #import(client: Client, random: Random, call: Call): Promise<void> {
-    const keys = PLACES.slice(randomInteger(random, 0, PLACES.length - 1)).flatMap((place) =>
-      [0, 1, 2, 3].map((row) => `${place}~imported/${this.#batches.length}/${row}`),
+    const places = drawPlaces(random);
+    // The rows of one place fill a quarter of the smallest memtable, and so are ingested.
+    const keys = Array.from(
+      { length: IMPORTED_ROWS },
+      (_, i) => `${places[i % places.length]}~imported/${this.#batches.length}/${i}`,
     );
     const { batch, fates } = this.#begin(keys, true);
     const send = async (): Promise<Fate> => {
-      const checks = keys.map((key) => ({ key: utf8(key), condition: Condition.absent }));
       const row = { value: utf8(JSON.stringify({ batch })), contentType: utf8('application/json') };
-      const success = checks.map(({ key }) => ({ kind: OpKind.put, key, ...row, omitsResult: true }));
-      const { succeeded: committed, revision } = await client.execute({
-        kind: OpKind.transaction,
-        keyspace: this.#keyspace,
-        key: checks[0].key,
-        transaction: { checks, success, failure: [] },
-        idempotencyKey: utf8(`import-${batch}`),
-        ...call,
-      });
+      const { succeeded: committed, revision } = await client.execute(
+        combinePuts(
+          keys.map((key) => ({ key: utf8(key), ...row })),
+          {
+            keyspace: this.#keyspace,
+            condition: Condition.absent,
+            idempotencyKey: utf8(`import-${batch}`),
+            ...call,
+          },
+        ),
+      );
       if (!committed) throw new Violation('batch-once', `batch ${batch} has found its own rows`);
       return revision;
     };
@@ -138,6 +152,13 @@ export class BulkLoads {
     if (again !== undefined && again !== first)
       throw new Violation('batch-once', `batch ${batch} was written at ${first} and at ${again}`);
   }
+}
+
+/** A block enters the log as it is only if one range has all its keys. */
+function drawPlaces(random: Random): readonly string[] {
+  return randomChance(random, 0.5)
+    ? [randomPick(random, PLACES)]
+    : PLACES.slice(randomInteger(random, 0, PLACES.length - 2));
 }
 
 function toFate(result: Written | HoldfastError): Fate {

@@ -1,5 +1,7 @@
 /** What a batch of 1,000 rows costs each replica. The numbers do not depend on the machine. */
-import type { Client } from '@holdfast/client';
+import { type Client, combinePuts } from '@holdfast/client';
+import { utf8 } from '@holdfast/io';
+import { Condition } from '@holdfast/wire';
 import { expect, it, vi } from 'vitest';
 import { CountingCluster } from '../../testing/counting-cluster.ts';
 
@@ -54,11 +56,32 @@ it('setMany looks up no row of a keyspace without an index', async () => {
   expect(await cluster.settle(db.keyspace('t').count())).toBe(ROWS.length);
 });
 
-it('the transaction of an import writes nothing for its checks', async () => {
+it('a transaction writes nothing for its checks', async () => {
   const work = await count(true, (db) => {
     const transaction = db.keyspace('t').atomic();
     for (const [key, value] of ROWS) transaction.check(key, { exists: false }).set(key, value);
     return transaction.commit({ idempotencyKey: 'import' });
   });
   expect(work).toEqual({ entries: 1, versions: 2000 + RECORD_WRITES });
+});
+
+it('an import into unused keys looks up none of them, and one between other rows each of them once', async () => {
+  const { cluster, db } = await start(true);
+  const { tree } = cluster.servers[0].node!;
+  const lookups = async (suffix: string): Promise<number> => {
+    using get = vi.spyOn(tree, 'get');
+    using multiGet = vi.spyOn(tree, 'multiGet');
+    const rows = ROWS.map(([key]) => ({
+      key: utf8(key + suffix),
+      value: utf8('{"n":1}'),
+      contentType: utf8('application/json'),
+    }));
+    const { succeeded } = await cluster.settle(
+      db.execute(combinePuts(rows, { keyspace: 't', condition: Condition.absent })),
+    );
+    expect(succeeded).toBe(true);
+    const keys = [...get.mock.calls.map(([key]) => key), ...multiGet.mock.calls.flatMap(([some]) => some)];
+    return keys.filter((key) => key[5] === utf8('k')[0] && key[0] === 2).length;
+  };
+  expect([await lookups('a'), await lookups('b')]).toEqual([0, ROWS.length]);
 });

@@ -20,6 +20,7 @@ GET_API_KEY: Shape = {
     "name": str,
     "tenant": str,
     "state": str,
+    "suspended?": bool,
     "grants": [{"role": str, "keyspace": str, "prefix": str, "ended?": bool}],
     "limits": {"requestsPerSecond?": object, "bytesPerSecond?": object, "watchers?": int},
     "created_at": str,

@@ -359,6 +359,10 @@ class ApiKeyMembers:
     state: Literal["active", "expired", "revoked"]
     limits: dict[str, Any]
     created_at: datetime
+    suspended: bool | None = None
+    """
+    True for an active key that a recovery has suspended.
+    """
     created_by: str | None = None
     """
     The id of the principal that has created the key.

@@ -8,6 +8,7 @@ import {
   listQueueSteps,
   type Operation,
   type OpSink,
+  type PutRowsOperation,
   type Ticket,
   type TransactionOperation,
   type Transport,
@@ -15,7 +16,7 @@ import {
 import { isWrite, allSteps, takesIdempotencyKey } from '@holdfast/wire';
 import { BRIEF_CALL_MS_MAX } from '../limits.ts';
 
-type RecordedWrite = KeyWrite | Exact<TransactionOperation | DeleteRangeOperation>;
+type RecordedWrite = KeyWrite | Exact<TransactionOperation | PutRowsOperation | DeleteRangeOperation>;
 /** Whether the transport itself makes a write idempotent. */
 type IsCovered = (operation: Operation, deadlineMs: number) => boolean;
 

@@ -211,7 +211,7 @@ export class PendingOp
     const { ttlMs } = operation;
     this.ttlMs = typeof ttlMs === 'number' ? ttlMs : 0;
     this.expiresAtMs = typeof ttlMs === 'object' ? ttlMs.atMs : 0;
-    this.ttlByDefault = ttlMs === undefined && mayCreateKey(kind);
+    this.ttlByDefault = ttlMs === undefined && (mayCreateKey(kind) || kind === OpKind.putRows);
     this.exceedsLimits = false;
     this.isCompleteRestore = operation.isCompleteRestore === true;
     this.isStatement = operation.isStatement === true;

@@ -112,6 +112,7 @@ function encodeOp(builder: DataRequestBuilder, op: PendingOp): void {
     case OpKind.put:
     case OpKind.increment:
     case OpKind.transaction:
+    case OpKind.putRows:
     case OpKind.restoreRows:
     case OpKind.changeSet:
       builder.write(kind, route.rangeId, id, op.key, op.value, op);

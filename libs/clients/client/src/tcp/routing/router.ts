@@ -19,6 +19,7 @@ import {
   isLeaderlessLevel,
   isOfData,
   isOfInterval,
+  isTransaction,
   isOfRange,
   KEY_BYTES_MAX,
   keyspaceNotFound,
@@ -296,7 +297,7 @@ function isNewer(map: RangeMap, op: PendingOp, keyspace: KeyspaceId): boolean {
 /** Any replica executes an operation of a leaderless keyspace, with the level that the caller has named. */
 function resolveLeaderless(op: PendingOp, route: Route<PendingOp>): RoutingMiss | undefined {
   const { asked } = op;
-  if (op.transaction !== undefined || asked === Consistency.strong || asked === Consistency.bounded)
+  if (isTransaction(op.kind) || asked === Consistency.strong || asked === Consistency.bounded)
     return 'HF_UNSUPPORTED';
   op.isLeaderless = true;
   op.route = route;

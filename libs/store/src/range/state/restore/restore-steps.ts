@@ -1,4 +1,3 @@
-import { concatBytes } from '@holdfast/io';
 import {
   isFenceStep,
   readRestoreRequest,
@@ -11,7 +10,7 @@ import type { CommandOverlay } from '../writes/command-overlay.ts';
 import type { CommandReader } from '../../../log/commands/command-reader.ts';
 import type { MutationSink } from '../writes/mutation-sink.ts';
 import { APPLIED, type MutationOutcome, refused } from '../writes/outcome.ts';
-import type { PlannedWrite } from '../writes/planned-write.ts';
+import { writeBlock } from '../writes/row-blocks.ts';
 import type { AtomicMutation } from '../writes/atomic-mutation.ts';
 import { type AppliedMark, appliedMarkId, encodeAppliedMark } from '../applied-mark.ts';
 import type { RangeDescriptor } from '../descriptor.ts';
@@ -19,7 +18,7 @@ import { descriptorMarks } from '../descriptor-marks.ts';
 import { keyBehind } from '../writes/deletions.ts';
 import type { RangeState } from '../range-state.ts';
 import { joinRecords } from '../writes/idempotency-record.ts';
-import { encodeRecordKey, localKeys } from '../../../base/tree-keys.ts';
+import { decodeKeyspaceId, encodeRecordKey, localKeys } from '../../../base/tree-keys.ts';
 import type { RestoredRows } from './restored-rows.ts';
 
 /**
@@ -78,11 +77,7 @@ export async function restoreRows(
     return { ...APPLIED, revision, counter: await restored.write(state.batch, first, value) };
   const stored = value.subarray(RESTORED_ROWS_HEADER_BYTES);
   if (flags === RestoreFlag.records) return inheritRecords(state, stored, revision, overlay);
-  const writes = await planWrites(state, first, stored, onlyAbsent ? overlay : undefined);
-  const refusal = await state.documents.validate(writes);
-  if (refusal !== undefined) return refusal;
-  for (const write of writes) state.rows.write(write.key, write.value, revision, undefined);
-  return { ...APPLIED, revision, counter: writes.length };
+  return writeBlock(state, decodeKeyspaceId(first), stored, revision, onlyAbsent ? 'keep' : 'replace');
 }
 
 /** Adds records of idempotency keys to those of a range in use. */
@@ -98,22 +93,4 @@ async function inheritRecords(
     if (joined !== undefined) rows.putRecord(row.key, joined, revision, overlay);
   }
   return { ...APPLIED, revision };
-}
-
-/** @param overlay rows stay out whose key has a value there; undefined: all are written */
-async function planWrites(
-  state: RangeState,
-  first: Uint8Array,
-  stored: Uint8Array,
-  overlay: CommandOverlay | undefined,
-): Promise<readonly PlannedWrite[]> {
-  const writes: PlannedWrite[] = [];
-  for (const rows = new StoredRowsReader(stored, true); rows.next();) {
-    const key = concatBytes([first, rows.key]);
-    const found = overlay?.live(key, state.timeMs);
-    // An unnecessary await would cost a turn of the microtask queue per row.
-    const live = found instanceof Promise ? await found : found;
-    if (live?.value === undefined) writes.push({ key, value: rows.value });
-  }
-  return writes;
 }

@@ -8,6 +8,7 @@ import type { Decision } from './decision.ts';
 import type { MutationSink } from './mutation-sink.ts';
 import { type MutationOutcome, refused } from './outcome.ts';
 import { atRevision } from './planned-write.ts';
+import { putRows } from './row-blocks.ts';
 import { checkedInterval, comparesRows, withRowsCompared } from './row-checks.ts';
 import { findResult, hasSucceeded, readUnit, type AtomicMutation, usesKeys } from './atomic-mutation.ts';
 import { restoreRows } from '../restore/restore-steps.ts';
@@ -125,8 +126,9 @@ export class MutationApplier {
   ): Promise<void> | undefined {
     const settle = (outcome: MutationOutcome): void => this.#settle(unit, outcome, overlay, sink);
     if (deletion !== undefined) return deleteInterval(this.#state, unit, deletion, overlay).then(settle);
-    if (unit.kind === MutationKind.restoreRows) {
+    if (unit.kind === MutationKind.putRows || unit.kind === MutationKind.restoreRows) {
       if (needsClaims(this.#state, unit)) return this.#answer(unit, refused('unclaimed', 0), sink);
+      if (unit.kind === MutationKind.putRows) return putRows(this.#state, unit).then(settle);
       return restoreRows(this.#state, this.#restored, unit, overlay).then(settle);
     }
     const decision = this.#decide(unit, overlay, sink);
@@ -254,11 +256,11 @@ function isRecorded(unit: AtomicMutation, outcome: MutationOutcome): boolean {
   return (readTransactionAnswer(outcome.payload).failedCheck ?? 0) >= optimisticChecks;
 }
 
-/** Whether restored rows belong to a unique index. Such rows are written one by one, except into an empty range. */
+/** Whether the rows of a block belong to a unique index. Such rows are written one by one, except into an empty range. */
 function needsClaims(
   { rows: { unique } }: RangeState,
-  { success: [{ key, value }] }: AtomicMutation,
+  { kind, success: [{ key, value }] }: AtomicMutation,
 ): boolean {
-  const withoutClaims = RestoreFlag.keepRevisions | RestoreFlag.records;
+  const withoutClaims = kind === MutationKind.putRows ? 0 : RestoreFlag.keepRevisions | RestoreFlag.records;
   return unique?.has(decodeKeyspaceId(key)) === true && (value[0] & withoutClaims) === 0;
 }

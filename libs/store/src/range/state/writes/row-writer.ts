@@ -1,7 +1,7 @@
 import { EMPTY_BYTES, type RangeId, Slab } from '@holdfast/io';
 import type { Tree, WriteBatch } from '@holdfast/lsm';
 import type { Pacing } from '@holdfast/expression';
-import { ChangeKind } from '@holdfast/wire';
+import { ChangeKind, type StoredRowsReader } from '@holdfast/wire';
 import type { CommandOverlay, LiveVersion } from './command-overlay.ts';
 import { encodeIdempotencyRecord, writtenKeysIn } from './idempotency-record.ts';
 import type { MutationOutcome } from './outcome.ts';
@@ -9,7 +9,14 @@ import { readExpiry } from '../../../base/stored-value.ts';
 import type { IdempotencyKey, AtomicMutation } from './atomic-mutation.ts';
 import { EntryWriter } from '../indexes/entry-writer.ts';
 import { LocalKeyCopier } from '../split/local-key-copier.ts';
-import { encodeExpiryKey, encodeRecordKey, encodeSessionKey, isDataKey } from '../../../base/tree-keys.ts';
+import {
+  briefDataKey,
+  decodeKeyspaceId,
+  encodeExpiryKey,
+  encodeRecordKey,
+  encodeSessionKey,
+  isDataKey,
+} from '../../../base/tree-keys.ts';
 import { UniqueRows } from '../unique/unique-rows.ts';
 import type { ChangeListener } from '../change-listener.ts';
 import type { RangeDescriptor } from '../descriptor.ts';
@@ -64,7 +71,7 @@ export class RowWriter {
   }
 
   /**
-   * The only place that writes a version of a key.
+   * Writes a version of a key.
    *
    * @param value undefined: deletes
    * @param replaced what the key has until now, even if that has expired; undefined: not known
@@ -85,6 +92,14 @@ export class RowWriter {
       return;
     }
     this.#put(key, value, revision);
+  }
+
+  /** As {@link write}, for the current row of a block. @param prefix the first tree key of its keyspace */
+  writeStored(prefix: Uint8Array, row: StoredRowsReader, revision: number, replaced?: LiveVersion): void {
+    const keyspace = decodeKeyspaceId(prefix);
+    if (this.listener === undefined && !row.expires && !this.entries.isIndexed(keyspace))
+      this.batch.putRow(prefix, row.content, row.keyBytes, revision);
+    else this.write(briefDataKey(keyspace, row.key), row.value, revision, undefined, undefined, replaced);
   }
 
   /** Records the outcome of a mutation for repetitions of its request. */

@@ -128,6 +128,7 @@ export class WriteRules {
     switch (unit.kind) {
       case MutationKind.deleteRange:
         return held.holderIn({ start: step.key, end: readDeleteEnd(step.value) }) !== undefined;
+      case MutationKind.putRows:
       case MutationKind.restoreRows:
         return held.holderIn(keyspaceInterval(decodeKeyspaceId(step.key))) !== undefined;
       default:

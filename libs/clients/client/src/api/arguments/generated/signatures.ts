@@ -479,6 +479,32 @@ const Variant_ee65 = is.object({
   trace: OperationTrace_d852,
   transaction: TransactionRequest_c748,
 }, 'key', 'keyspace', 'kind', 'transaction');
+const Variant_a2a7 = is.object({
+  afterRevision: is.number,
+  beforeRevision: is.number,
+  condition: is.oneOf(1),
+  consistency: is.oneOf(0, 1, 2, 3, 4, 5),
+  context: is.byteArray,
+  deadlineMs: is.number,
+  idempotencyKey: is.byteArray,
+  idempotencyScope: is.oneOf("call", "long-call"),
+  ignoresLimits: is.boolean,
+  isCompleteRestore: is.boolean,
+  key: is.byteArray,
+  keyspace: REFINED['BaseOperation.keyspace'],
+  keyspaceId: is.number,
+  kind: REFINED['BaseOperation.kind'],
+  leaseTenant: is.unicode,
+  mayReadPrefix: is.callable,
+  meter: WriteMeter_acf4,
+  minRevision: is.number,
+  needsNewMap: is.boolean,
+  repeatedSince: is.number,
+  tenant: is.number,
+  trace: OperationTrace_d852,
+  ttlMs: REFINED['Ttl'],
+  value: is.byteArray,
+}, 'key', 'keyspace', 'kind', 'value');
 const Variant_dbbf = is.object({
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
   deadlineMs: is.number,
@@ -550,7 +576,7 @@ const Variant_8ed3 = is.object({
   trace: OperationTrace_d852,
   value: is.byteArray,
 }, 'key', 'keyspace', 'kind', 'value');
-const Variants_c6b9 = is.byKind({
+const Variants_e9c8 = is.byKind({
   10: Variant_3b63,
   11: Variant_3b63,
   12: Variant_5651,
@@ -565,6 +591,7 @@ const Variants_c6b9 = is.byKind({
   20: Variant_3b63,
   21: Variant_5651,
   22: Variant_3b63,
+  23: Variant_a2a7,
   2: Variant_533a,
   3: Variant_0e1b,
   4: Variant_9fb4,
@@ -1429,7 +1456,7 @@ export const CLIENT = {
   queues: throws({ options: is.optional(Object_81b1) }),
   batch: throws({  }),
   operation: rejects({ idempotencyKey: is.unicode, options: is.optional(CallOptions_1bec) }),
-  execute: rejects({ operation: Variants_c6b9, signal: is.optional(AbortSignalLike_a4c7) }),
+  execute: rejects({ operation: Variants_e9c8, signal: is.optional(AbortSignalLike_a4c7) }),
   watch: throws({ query: WatchQuery_80fe, sink: WatchSink_0357 }),
 };
 export const STATEMENTS = {
@@ -1690,10 +1717,10 @@ export const REPLICAS = {
   compact: rejects({ keyspace: REFINED['KeyspaceId'], node: REFINED['NodeId'], name: is.unicode, options: is.optional(CallOptions_1bec) }),
   skipEntry: rejects({ range: REFINED['RangeId'], entry: REFINED['skipEntry(entry)'], options: is.optional(SkipEntryOptions_dca3) }),
 };
-export const SUBMIT = throws({ operation: Variants_c6b9, sink: OpSink_566c, tag: is.optional(is.number) });
+export const SUBMIT = throws({ operation: Variants_e9c8, sink: OpSink_566c, tag: is.optional(is.number) });
 export const IN_ORDER = {
   cancel: throws({ ticket: REFINED['cancel(ticket)'], serial: is.number, cause: is.anything }),
-  submit: throws({ operation: Variants_c6b9, sink: OpSink_566c, tag: is.number }),
+  submit: throws({ operation: Variants_e9c8, sink: OpSink_566c, tag: is.number }),
 };
 export const SYNC_CLIENT = {
   keyspace: throws({ name: is.unicode, codec: is.optional(REFINED['Codec']) }),

@@ -237,3 +237,42 @@ it('recommends only options that work for an export, and leaves no empty file', 
   expect(await exportTo(failed, '-k', 'missing')).toContain('HF_KEYSPACE_NOT_FOUND');
   expect([failed, `${failed}.export`].filter((path) => existsSync(path))).toEqual([]);
 });
+
+it('sorts a large file for an empty keyspace, and resumes it in that order', async () => {
+  const holdfast = (...args: readonly string[]): Promise<Ended> => command(args, overHttp());
+  await holdfast('keyspace', 'create', 'sorted');
+  const note = 'x'.repeat(3000);
+  const rows = Array.from({ length: 3000 }, (_, n) => ({ id: `k${(n * 7919) % 3000}`, note }));
+  const file = createFile('sorted', [...rows, { note }]);
+  const args = ['import', file, '--key', 'id', '-k', 'sorted', '--rate', '1500'];
+  await using db = await cluster.connect('http://');
+  const listKeys = () => Array.fromAsync(db.keyspace('sorted').scan({ keysOnly: true }), ({ key }) => key);
+  const running = startCommand(folder, args, overHttp());
+  await expect.poll(listKeys, { timeout: WAIT_MS_MAX, interval: 10 }).not.toEqual([]);
+  running.process.kill('SIGINT');
+  expect((await running.ended).err).toMatch(
+    /line 3001: .*no key[^]*in the order of their keys; go on with --resume/,
+  );
+  const all = rows.map(({ id }) => id).toSorted();
+  const written = await listKeys();
+  expect(written).toEqual(all.slice(0, written.length));
+  expect((await holdfast(...args, '--resume')).out).toBe(
+    `${all.length - written.length} rows written, 1 refused\n`,
+  );
+  expect(await listKeys()).toEqual(all);
+});
+
+it('generates UUIDs for a large export of MongoDB too', async () => {
+  await command(['keyspace', 'create', 'generated'], overHttp());
+  const file = createFile(
+    'generated',
+    Array.from({ length: 90 }, (_, _id) => ({ _id, note: 'x'.repeat(100_000) })),
+  );
+  await command(['import', file, '--format', 'mongodb', '--generate-keys', '-k', 'generated'], overHttp());
+  await using db = await cluster.connect('http://');
+  const lengths = await Array.fromAsync(
+    db.keyspace('generated').scan({ keysOnly: true }),
+    ({ key }) => key?.length,
+  );
+  expect(lengths).toEqual(Array.from({ length: 90 }, () => 36));
+});

@@ -20,6 +20,8 @@ import {
   type SourceOptions,
 } from '../rows/import-source.ts';
 import { checkImportTarget, chooseOverwrite, hasConcurrentValues } from '../rows/keyspace-values.ts';
+import { isWorthSorting, sortImport } from '../rows/sort-import.ts';
+import type { SortedRows } from '../rows/sorted-rows.ts';
 import { ClientStore } from '../store/client-store.ts';
 import { nonEmpty, UsageError, wholeNumber } from '../usage-error.ts';
 import { addDenoKvCommand } from './deno-kv-command.ts';
@@ -144,15 +146,12 @@ async function importFiles(files: readonly string[], options: ImportOptions, out
   const key =
     options.key ?? (format === 'dynamodb' ? described?.table?.key.map(({ name }) => name) : undefined);
   const isFormatGiven = options.format !== undefined;
-  const source = await ImportSource.open(
-    input,
-    { ...options, format, isFormatGiven, key, allowRepeatedKeys },
-    async () => {
-      // A leaderless keyspace has none, and takes rows while the records of the cluster are unavailable.
-      const text = described?.replication === 'raft' ? await store.findSchema(keyspace) : undefined;
-      return text === undefined ? undefined : Schema.compile(createDefinition(text));
-    },
-  );
+  const sourceOptions = { ...options, format, isFormatGiven, key, allowRepeatedKeys };
+  const source = await ImportSource.open(input, sourceOptions, async () => {
+    // A leaderless keyspace has none, and takes rows while the records of the cluster are unavailable.
+    const text = described?.replication === 'raft' ? await store.findSchema(keyspace) : undefined;
+    return text === undefined ? undefined : Schema.compile(createDefinition(text));
+  });
   const types = source.columns?.map(({ name, type, source: from }) => [name, type, from]);
   if (types !== undefined && !json) output.note(columns(['column', 'type', 'from'], types));
   for (const { name, type, needsDecimal, source: from } of source.columns ?? []) {
@@ -189,7 +188,12 @@ async function importFiles(files: readonly string[], options: ImportOptions, out
   const keyPrefix = checkpoint?.keyPrefix ?? createKeyPrefix(Date.now());
   if (checkpoint !== undefined && generateKeys === true) checkpoint.keyPrefix = keyPrefix;
   const refusals = new Refusals(output, report, before?.refused);
-  const records = source.read(keyPrefix);
+  const sorts = resume
+    ? checkpoint?.isSorted === true
+    : options.dryRun !== true && (await isWorthSorting(store, described, input, sourceOptions));
+  using sorted = sorts ? await sortImport(source.read(keyPrefix), input, output, resume) : undefined;
+  if (checkpoint !== undefined) checkpoint.isSorted = sorted !== undefined;
+  const records = sorted?.read() ?? source.read(keyPrefix);
   const run = {
     store,
     keyspace,
@@ -198,6 +202,7 @@ async function importFiles(files: readonly string[], options: ImportOptions, out
     checkpoint,
     skip: before?.rows ?? 0,
     input,
+    sorted,
     refusals,
   };
   const counts =
@@ -294,16 +299,17 @@ interface Run {
   /** The rows that earlier runs have settled. */
   readonly skip: number;
   readonly input: ImportInput;
+  readonly sorted: SortedRows | undefined;
   readonly refusals: Refusals;
 }
 
 async function writeRows(
   records: Records,
-  { checkpoint, input, refusals, ...run }: Run,
+  { checkpoint, input, sorted, refusals, ...run }: Run,
   { rate, allowRepeatedKeys }: ImportOptions,
   output: Output,
 ): Promise<Counts> {
-  using progress = new Progress(output, 'import', input.size, 'rows');
+  using progress = new Progress(output, 'import', sorted?.count ?? input.size, 'rows');
   let settled = run.skip;
   let interrupted = false;
   const interrupt = (): void => void (interrupted = true);
@@ -318,12 +324,15 @@ async function writeRows(
       onRefused: ({ line, code, message }) => refusals.add(line, code, message),
       onProgress(rows) {
         settled = rows;
-        progress.update(input.bytesRead, rows);
+        progress.update(sorted === undefined ? input.bytesRead : rows, rows);
         checkpoint?.settle(rows, refusals.count);
       },
     });
+    const order = sorted === undefined ? '' : ', in the order of their keys';
     if (interrupted)
-      throw new UsageError(`interrupted after ${settled} rows${checkpoint ? '; go on with --resume' : ''}`);
+      throw new UsageError(
+        `interrupted after ${settled} rows${order}${checkpoint ? '; go on with --resume' : ''}`,
+      );
     checkpoint?.remove();
     return { rows: settled, ...counts };
   } catch (error) {

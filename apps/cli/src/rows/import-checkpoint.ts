@@ -37,6 +37,8 @@ interface Checkpoint {
   readonly scope: string;
   /** The beginning of generated keys. */
   readonly keyPrefix?: string | undefined;
+  /** Rows are counted in the order of their keys, and not in that of the file. */
+  readonly isSorted?: boolean;
   readonly unconfirmed?: Unconfirmed | undefined;
   readonly keyspace: string;
   readonly keyspaceId: number | undefined;
@@ -58,6 +60,8 @@ interface Checkpoint {
 export class ImportCheckpoint implements ImportJournal {
   /** The beginning of generated keys. A resumed import has that of its first run. */
   keyPrefix: string | undefined;
+  /** A resumed import has the order of its first run. */
+  isSorted = false;
   readonly #path: string;
   readonly #head: Pick<Checkpoint, 'keyspace' | 'keyspaceId' | 'bytes' | 'modifiedMs' | 'reading'>;
   readonly #keyScope: string;
@@ -83,8 +87,9 @@ export class ImportCheckpoint implements ImportJournal {
    * @throws UsageError when there is no checkpoint, it is for another file or keyspace, or a row could be applied twice
    */
   resume(mayRewrite: boolean): Pick<Checkpoint, 'rows' | 'refused'> {
-    const { id = this.#id, scope, rows, refused, unconfirmed, keyPrefix } = this.#read();
+    const { id = this.#id, scope, rows, refused, unconfirmed, keyPrefix, isSorted = false } = this.#read();
     this.keyPrefix = keyPrefix;
+    this.isSorted = isSorted;
     this.#id = id;
     this.#progress = { rows, refused };
     if (unconfirmed === undefined || mayRewrite) return this.#progress;
@@ -131,6 +136,7 @@ export class ImportCheckpoint implements ImportJournal {
       ...this.#progress,
       id: this.#id,
       keyPrefix: this.keyPrefix,
+      isSorted: this.isSorted,
       scope: this.#digestScope(),
       unconfirmed: oldest && { ...oldest, rows: Math.max(...this.#unconfirmed.map(({ rows }) => rows)) },
     };
@@ -162,7 +168,9 @@ export class ImportCheckpoint implements ImportJournal {
     try {
       kept = JSON.parse(readFileSync(this.#path, 'utf8')) as Checkpoint;
     } catch (error) {
-      throw new UsageError(`nothing to resume: ${error instanceof Error ? error.message : String(error)}`);
+      const { code, message } = error as NodeJS.ErrnoException;
+      const reason = `${this.#path} does not exist, so the import has finished or has written nothing; run it without --resume`;
+      throw new UsageError(`nothing to resume: ${code === 'ENOENT' ? reason : message}`);
     }
     const { keyspace, bytes, modifiedMs } = this.#head;
     if (kept.bytes !== bytes || kept.modifiedMs !== modifiedMs) {

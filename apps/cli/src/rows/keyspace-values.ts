@@ -42,8 +42,7 @@ export async function chooseOverwrite(
     );
   if (options.allowRepeatedKeys !== true) return false;
   if (options.resume === true) return true;
-  const first = store.scan(options.keyspace, { limit: 1, keysOnly: true, consistency: 'strong' });
-  if ((await Array.fromAsync(first)).length === 0) return true;
+  if (await store.isEmpty(options.keyspace)) return true;
   throw new UsageError(
     `${options.keyspace} has rows, and an import with --allow-repeated-keys would replace those with the same keys: add --overwrite`,
   );

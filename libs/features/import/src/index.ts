@@ -30,7 +30,7 @@ export {
 export { type JsonRecord, listMembers, readJsonRecords, splitArray } from './json-records.ts';
 export type { CsvDialect } from './csv-dialect.ts';
 export { CsvWriter } from './csv-writer.ts';
-export { mapRecords } from './blocks.ts';
+export { Blocks, mapRecords, readBlocks } from './blocks.ts';
 export { parseCsv } from './parse-csv.ts';
 export { parseTime } from './parse-time.ts';
 export {

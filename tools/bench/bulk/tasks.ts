@@ -1,6 +1,6 @@
 import { execFile } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { rmSync, writeFileSync } from 'node:fs';
+import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { HOST } from '@holdfast/launcher';
@@ -93,8 +93,9 @@ async function prepareHoldfast(
   const holdfast = (...args: readonly string[]): Promise<unknown> =>
     promisify(execFile)(process.execPath, [cli, ...args], { env });
   // 0.1.0 divides a large change without being asked.
+  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { readonly version: string };
   const change = (text: string): Promise<unknown> =>
-    holdfast('query', text, ...(root === ROOT ? ['--no-atomic'] : []));
+    holdfast('query', text, ...(version === '0.1.0' ? [] : ['--no-atomic']));
   const setMany = (table: string): Promise<void> =>
     inCalls(input.rows, (rows) => db.keyspace(table).setMany(rows.map((row) => [row.id, row] as const)));
   return {

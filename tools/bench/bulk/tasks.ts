@@ -93,7 +93,9 @@ async function prepareHoldfast(
   const holdfast = (...args: readonly string[]): Promise<unknown> =>
     promisify(execFile)(process.execPath, [cli, ...args], { env });
   // 0.1.0 divides a large change without being asked.
-  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as { readonly version: string };
+  const { version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')) as {
+    readonly version: string;
+  };
   const change = (text: string): Promise<unknown> =>
     holdfast('query', text, ...(version === '0.1.0' ? [] : ['--no-atomic']));
   const setMany = (table: string): Promise<void> =>

@@ -10,3 +10,5 @@ export const MARK_BYTES_MAX = 2 ** 20;
 export const REVISION_MAX: number = Number.MAX_SAFE_INTEGER;
 /** Levels of a version, including level 0. */
 export const LEVEL_COUNT = 7;
+/** The level that holds the oldest data. */
+export const BOTTOM_LEVEL = LEVEL_COUNT - 1;

@@ -1,4 +1,4 @@
-import { LEVEL_COUNT, REVISION_MAX } from '../limits.ts';
+import { BOTTOM_LEVEL, LEVEL_COUNT, REVISION_MAX } from '../limits.ts';
 import {
   type Choice,
   NONE,
@@ -11,7 +11,6 @@ import {
 import { hasPassed, type Horizon } from '../version/horizon.ts';
 import { groupRuns } from '../version/version.ts';
 
-const BOTTOM = LEVEL_COUNT - 1;
 /** A table is worth a compaction when one of this many entries is a tombstone, or superseded in the same table. */
 const ENTRIES_PER_DELETION = 4;
 
@@ -51,14 +50,14 @@ export function pickDeletions<T extends PickTable>(
   if (level === 0) return pickLevel0(version, limits);
   if (table.meta.tombstones === 0)
     return { kind: 'merge', level, outputLevel: level, runs: groupRuns([[], [table]]) };
-  const outputLevel = Math.min(level + 1, BOTTOM);
-  const below = level === BOTTOM ? [] : overlapping(version.levels[outputLevel]!, [table]);
+  const outputLevel = Math.min(level + 1, BOTTOM_LEVEL);
+  const below = level === BOTTOM_LEVEL ? [] : overlapping(version.levels[outputLevel]!, [table]);
   if (below.some(({ isCompacting }) => isCompacting)) return NONE;
   const isLast = version.levels
     .slice(outputLevel)
     .every((deeper) => overlapping(deeper, [table]).length === 0);
   // A move is cheaper than a rewrite.
-  if (below.length === 0 && !isLast && level < BOTTOM && limits.canMove(level, outputLevel))
+  if (below.length === 0 && !isLast && level < BOTTOM_LEVEL && limits.canMove(level, outputLevel))
     return { kind: 'move', level, outputLevel, tables: [table] };
   return { kind: 'merge', level, outputLevel, runs: groupRuns([[], [table], below]) };
 }

@@ -1,8 +1,6 @@
 import { compareBytes } from '@holdfast/io';
-import { LEVEL_COUNT } from '../limits.ts';
+import { BOTTOM_LEVEL } from '../limits.ts';
 import { type Choice, NONE, overlapping, type PickTable, type PickVersion } from './pick-compaction.ts';
-
-const BOTTOM = LEVEL_COUNT - 1;
 
 /**
  * Moves a loaded table from level 0 to the bottom level, past the levels between them, which cannot have older versions of its keys. A table
@@ -13,14 +11,20 @@ export function pickIngestion<T extends PickTable & { readonly isLoaded: boolean
 }: PickVersion<T>): Choice<T> {
   for (const table of levels[0]!.toReversed()) {
     if (!table.isLoaded || table.isCompacting) continue;
-    const [below] = overlapping(levels[BOTTOM]!, [table]);
-    if (below === undefined) return { kind: 'move', level: 0, outputLevel: BOTTOM, tables: [table] };
+    const [below] = overlapping(levels[BOTTOM_LEVEL]!, [table]);
+    if (below === undefined) return { kind: 'move', level: 0, outputLevel: BOTTOM_LEVEL, tables: [table] };
     const { smallestKey, largestKey } = table.meta;
     const reachesOver =
       compareBytes(below.meta.smallestKey, smallestKey) < 0 &&
       compareBytes(below.meta.largestKey, largestKey) > 0;
     if (reachesOver && !below.isCompacting)
-      return { kind: 'merge', level: BOTTOM, outputLevel: BOTTOM, runs: [[below]], cutKey: smallestKey };
+      return {
+        kind: 'merge',
+        level: BOTTOM_LEVEL,
+        outputLevel: BOTTOM_LEVEL,
+        runs: [[below]],
+        cutKey: smallestKey,
+      };
   }
   return NONE;
 }

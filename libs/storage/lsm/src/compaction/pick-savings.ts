@@ -1,9 +1,8 @@
-import { LEVEL_COUNT } from '../limits.ts';
+import { BOTTOM_LEVEL } from '../limits.ts';
 import { type Choice, NONE, overlapping, type PickTable, type PickVersion } from './pick-compaction.ts';
 import { hasPassed, type Horizon } from '../version/horizon.ts';
 import { groupRuns } from '../version/version.ts';
 
-const BOTTOM = LEVEL_COUNT - 1;
 /** A table is worth a rewrite when one of this many entries frees space. */
 const ENTRIES_PER_SAVING = 16;
 
@@ -17,12 +16,12 @@ const ENTRIES_PER_SAVING = 16;
  * Level 0 is excluded, because it is compacted anyway while space is short.
  */
 export function pickSavings<T extends PickTable>({ levels }: PickVersion<T>, horizon: Horizon): Choice<T> {
-  for (let level = 1; level <= BOTTOM; level++) {
+  for (let level = 1; level <= BOTTOM_LEVEL; level++) {
     for (const table of levels[level]!) {
       const { entries, tombstones, superseded = 0 } = table.meta;
       if (table.isCompacting || !hasPassed(horizon, table.meta)) continue;
       if ((tombstones + superseded) * ENTRIES_PER_SAVING < entries) continue;
-      const goesDown = tombstones > 0 && level < BOTTOM;
+      const goesDown = tombstones > 0 && level < BOTTOM_LEVEL;
       const outputLevel = goesDown ? level + 1 : level;
       const below = goesDown ? overlapping(levels[outputLevel]!, [table]) : [];
       if (below.some(({ isCompacting }) => isCompacting)) continue;

@@ -23,9 +23,6 @@ export const VALUE_BYTES_MAX = 1024 * 1024;
 export const PATCHED_PUT_BYTES_MAX = 1536 * 1024;
 /** Steps of one transaction, checks included. */
 export const TRANSACTION_STEPS_MAX = 21_000;
-
-/** Most keys of one `POST …/keys`. With a check for each, they still fit into a transaction. */
-export const ROW_BLOCK_ROWS_MAX = 10_000;
 /**
  * The same until the upgrade from 0.1.0 is finalized.
  *
@@ -34,6 +31,8 @@ export const ROW_BLOCK_ROWS_MAX = 10_000;
 export const SMALL_TRANSACTION_STEPS_MAX = 1100;
 /** The first version of the protocol and of commands that has larger transactions. */
 export const LARGE_TRANSACTION_VERSION = 7;
+/** Most keys of one `POST …/keys`. With a check for each, they still fit into a transaction. */
+export const ROW_BLOCK_ROWS_MAX = 10_000;
 /** Longest time for which a leader reserves what a failed transaction has read, in milliseconds. */
 export const RESERVATION_MS = 2000;
 /** The steps of one transaction, and its response, in bytes. */

@@ -5,8 +5,8 @@
 import { formatPath, quoteName } from '@holdfast/index';
 import {
   copyBytes,
+  decodeUtf8,
   EMPTY_BYTES,
-  equalBytes,
   type KeyInterval,
   keySuccessor,
   maxKey,
@@ -41,7 +41,8 @@ const INDEX_READS_MAX = 4;
 export interface Row {
   /** Undefined if it is not UTF-8. */
   readonly key: string | undefined;
-  readonly value: Uint8Array;
+  /** Text is valid JSON. */
+  readonly value: Uint8Array | string;
   /** Absent for JSON. */
   readonly contentType?: Uint8Array;
   readonly endsPage?: true;
@@ -222,7 +223,7 @@ async function* readIndex(
 /** Undefined unless the item has the row's place in the index. Another protocol can have written a key that the item only approximates. */
 function toExactItem(table: Table, index: IndexDefinition, { key, value }: Row): Item | undefined {
   const item = table.toItem(key, value);
-  return item && hasKey(index.key, item) && equalBytes(encodeItem(item), value) ? item : undefined;
+  return item && hasKey(index.key, item) && decodeUtf8(encodeItem(item)) === value ? item : undefined;
 }
 
 function formatTest(field: string, { name, values }: KeyTest, bind: (value: Value) => string): string {
@@ -242,11 +243,12 @@ function findTextAfter(prefix: string): string | undefined {
     : String.fromCodePoint(...points, last === 0xd7ff ? 0xe000 : last + 1);
 }
 
-const ROW_HEAD = /^\{"_key":("(?:[^"\\]|\\.)*"),"_value":/;
+const ROW_HEAD = /^\{"_key":"([^"\\]*(?:\\.[^"\\]*)*)","_value":/;
 
 /** The document keeps its text, and so all digits of its numbers. */
 function splitRow(row: string): Row {
   const head = ROW_HEAD.exec(row);
   if (head === null) return { key: undefined, value: EMPTY_BYTES };
-  return { key: JSON.parse(head[1]) as string, value: Buffer.from(row.slice(head[0].length, -1)) };
+  const key = head[1].includes('\\') ? (JSON.parse(`"${head[1]}"`) as string) : head[1];
+  return { key, value: row.slice(head[0].length, -1) };
 }

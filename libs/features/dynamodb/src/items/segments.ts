@@ -12,7 +12,7 @@ const SAMPLED_ROWS = 8191;
 const SHARING_SEGMENTS = 16;
 
 /** Marks the row that ends a page. It is the last one of a batch, so the next page receives no row again. */
-export async function* markPageEnd<Row extends { readonly value: Uint8Array }>(
+export async function* markPageEnd<Row extends { readonly value: { readonly length: number } }>(
   batches: AsyncIterable<readonly Row[]>,
 ): AsyncGenerator<readonly Row[]> {
   let [count, bytes] = [0, 0];

@@ -117,7 +117,7 @@ export class Table {
   }
 
   /** The item of a row. Undefined unless it is a JSON document whose key attributes give the key of the row. */
-  toItem(key: string | undefined, value: Uint8Array, contentType?: Uint8Array): Item | undefined {
+  toItem(key: string | undefined, value: Uint8Array | string, contentType?: Uint8Array): Item | undefined {
     if (contentType !== undefined && !isJsonType(decodeUtf8(contentType) ?? '')) return undefined;
     const item = decodeItem(value);
     return item !== undefined && hasKey(this.key, item) && encodeKey(this.key, item) === key

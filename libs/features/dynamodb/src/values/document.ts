@@ -95,9 +95,9 @@ export function encodeItem(item: Item, bytesMax = VALUE_BYTES_MAX): Uint8Array {
   return join();
 }
 
-/** The inverse of {@link encodeItem}. Undefined unless the bytes are a JSON object. */
-export function decodeItem(bytes: Uint8Array): Item | undefined {
-  const json = parseDocument(bytes);
+/** The inverse of {@link encodeItem}. Undefined unless it is a JSON object. @param document any bytes, or the valid JSON of a statement */
+export function decodeItem(document: Uint8Array | string): Item | undefined {
+  const json = typeof document === 'string' ? parseValid(document) : parseDocument(document);
   if (!isMap(json)) return undefined;
   const item = createItem();
   let bytesLeft = GROWTH * ITEM_BYTES_MAX;
@@ -141,7 +141,10 @@ function inflate(base64: string, maxOutputLength: number): Uint8Array | undefine
 
 function parseDocument(bytes: Uint8Array): unknown {
   const text = decodeUtf8(bytes);
-  if (text === undefined || findSyntaxProblem(bytes) !== undefined) return undefined;
+  return text === undefined || findSyntaxProblem(bytes) !== undefined ? undefined : parseValid(text);
+}
+
+function parseValid(text: string): unknown {
   return mayHaveLongNumber(text)
     ? parseJsonNumbers(text, (source) => new LongNumber(source))
     : parseJson(text);

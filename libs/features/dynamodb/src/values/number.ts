@@ -58,8 +58,9 @@ export function compareNumbers(left: string, right: string): number {
 
 /** The billed size of a number: one byte for two significant digits, one for the exponent, and one for a minus sign. */
 export function sizeOfNumber(text: string): number {
-  const first = text.search(/[1-9]/);
-  if (first < 0) return 1;
+  let first = 0;
+  while (first < text.length && text[first] <= '0') first++;
+  if (first === text.length) return 1;
   let end = text.length;
   while (text[end - 1] === '0') end--;
   const point = text.indexOf('.');

@@ -43,6 +43,7 @@ export function createDocumentBudget(subject: string, count = 1): WorkBudget {
  * @param json the document; undefined: there is none, and the patch begins with an empty object
  * @param flags `PatchFlag`s, of which `jsonPatch`, `replaces` and `patchedPut` matter here
  * @param bytesMax the limit of the document, which holds after every operation that makes it longer
+ * @param isValid the document is known to be JSON. That saves time, and no steps
  * @returns the new document, which can be a view of an argument
  * @throws PatchError, CostError. Nothing else is thrown for any bytes
  */
@@ -53,6 +54,7 @@ export function* applyPatch(
   bytesMax: number,
   budget: WorkBudget,
   findPrecision: FindPrecision,
+  isValid = false,
 ): Generator<undefined, Uint8Array, undefined> {
   const checkSize = ({ length }: Uint8Array): void => {
     if (length > bytesMax)
@@ -65,7 +67,7 @@ export function* applyPatch(
   let document = json ?? EMPTY_OBJECT;
   budget.charge(PATCH_BYTE_STEPS * patch.length + document.length);
   if (!isWellFormed(patch)) throw new PatchError('malformed', 'the patch is not JSON');
-  if (!isWellFormed(document)) throw new PatchError('inapplicable', 'the value is not JSON');
+  if (!isValid && !isWellFormed(document)) throw new PatchError('inapplicable', 'the value is not JSON');
   if ((flags & PatchFlag.jsonPatch) === 0) {
     document = yield* applyMergePatch(document, parseMergePatch(patch), patch.length, budget);
   } else {

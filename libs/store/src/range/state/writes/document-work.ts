@@ -1,4 +1,4 @@
-import { briefBytes, EMPTY_BYTES, keyText, loadU32, utf8 } from '@holdfast/io';
+import { briefBytes, copyBriefly, EMPTY_BYTES, keyText, loadU32, utf8 } from '@holdfast/io';
 import {
   applyPatch,
   CostError,
@@ -18,6 +18,7 @@ import {
 import { describeViolation, isJsonType, PatchFlag, FINGERPRINT_BYTES, readSeenAnswer } from '@holdfast/wire';
 import type { CommandVersion } from '../../../base/format-version.ts';
 import {
+  isMarkedPlainJson,
   markPlainJson,
   readStoredValue,
   storedValueBytes,
@@ -200,7 +201,7 @@ export class DocumentWork {
     live: LiveVersion,
     budget: WorkBudget,
   ): Patched | MutationOutcome | Promise<Patched | MutationOutcome> {
-    return finish(this.#patch(step, live, budget));
+    return finish(withLentCopy(live.value, (old) => this.#patch(step, old, budget)));
   }
 
   /** For the steps of one transaction that are statements. */
@@ -212,7 +213,7 @@ export class DocumentWork {
       const before = budget.steps;
       try {
         // The version can be a view that is not valid after a pause.
-        return await this.#evaluate(patcher, step, { revision, value: value && copy(value) });
+        return await this.#evaluate(patcher, step, { revision, value: value && copyBriefly(value) });
       } catch (error) {
         if (!(error instanceof PatchError || error instanceof CostError)) throw error;
         return refusal(error instanceof PatchError ? error.failure : 'too-costly', error.message);
@@ -248,11 +249,13 @@ export class DocumentWork {
     return stored;
   }
 
-  *#patch({ key, value }: Step, live: LiveVersion, budget: WorkBudget): Work<Patched | MutationOutcome> {
+  *#patch(
+    { key, value }: Step,
+    old: Uint8Array | undefined,
+    budget: WorkBudget,
+  ): Work<Patched | MutationOutcome> {
     const has = (flag: number): boolean => (value[0] & flag) !== 0;
     const given = readStoredValue(value, PATCH_HEAD_BYTES);
-    // The version can be a view that is not valid after a pause.
-    const old = live.value && copy(live.value);
     const current = old && readStoredValue(old);
     const isPartial = current !== undefined && !has(PatchFlag.replaces);
     if (current === undefined && !has(PatchFlag.creates))
@@ -268,6 +271,7 @@ export class DocumentWork {
       budget,
       this.#pacing,
       this.#version < TYPED_VERSION ? () => 'double' : this.validator.findPrecision(key),
+      isDocument && old !== undefined && isMarkedPlainJson(old),
     );
     this.#steps += budget.steps - before;
     if ('verdict' in document) return document;
@@ -276,7 +280,11 @@ export class DocumentWork {
     const stored = this.#toStored(document, contentType, lifetime);
     return {
       stored,
-      returned: has(PatchFlag.returnsNew) ? stored : has(PatchFlag.returnsOld) ? old : undefined,
+      returned: has(PatchFlag.returnsNew)
+        ? stored
+        : has(PatchFlag.returnsOld)
+          ? old && copyBriefly(old)
+          : undefined,
     };
   }
 }
@@ -290,8 +298,9 @@ export function* patchDocument(
   budget: WorkBudget,
   pacing: Pacing,
   findPrecision: FindPrecision,
+  isValid = false,
 ): Work<Uint8Array | MutationOutcome> {
-  const work = applyPatch(json, patch, flags, bytesMax, budget, findPrecision);
+  const work = applyPatch(json, patch, flags, bytesMax, budget, findPrecision, isValid);
   let result: Uint8Array | MutationOutcome | undefined;
   while (result === undefined) {
     const before = budget.steps;
@@ -329,8 +338,22 @@ function refusal(verdict: DocumentVerdict, reason: string): MutationOutcome {
   return { ...refused(verdict, 0), payload: utf8(reason.slice(0, REASON_CHARS_MAX).toWellFormed()) };
 }
 
-function copy(bytes: Uint8Array): Uint8Array {
-  const copied = briefBytes(bytes.length);
-  copied.set(bytes);
-  return copied;
+/** The memory of {@link withLentCopy} while no patch of this thread uses it. */
+let spare: Uint8Array = EMPTY_BYTES;
+
+/**
+ * A version can be a view that is not valid after a pause, so a patch works on a copy, which is valid until it ends. New memory for a
+ * large one would cost more than the patch.
+ */
+function* withLentCopy<T>(
+  bytes: Uint8Array | undefined,
+  use: (copy: Uint8Array | undefined) => Work<T>,
+): Work<T> {
+  if (bytes === undefined) return yield* use(undefined);
+  const memory = spare.length >= bytes.length ? spare : new Uint8Array(bytes.length);
+  spare = EMPTY_BYTES;
+  memory.set(bytes);
+  const result = yield* use(memory.subarray(0, bytes.length));
+  spare = memory;
+  return result;
 }

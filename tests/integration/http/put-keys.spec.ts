@@ -159,6 +159,17 @@ it('needs the right to each key, and to none of those between them', async () =>
   ]);
 });
 
+it('recognizes a repetition after the grants of its caller have changed', async () => {
+  await using db = await cluster.connect('http://');
+  const send = async (...prefixes: string[]) => {
+    const grants = prefixes.map((prefix) => ({ role: 'write', keyspace: 'default', prefix }) as const);
+    const { key } = await db.access.createKey({ tenant: 'shop', grants });
+    const headers = { authorization: `Bearer ${key}`, 'idempotency-key': 'regranted' };
+    return (await putKeys('{"regranted/a":1,"regranted/c":1}', '?if_absent=true', headers)).status;
+  };
+  expect([await send('regranted/a', 'regranted/c'), await send('regranted/')]).toEqual([200, 200]);
+});
+
 it('writes a body that is too large for one block', async () => {
   const value = `"${'v'.repeat(1_000_000)}"`;
   const { status } = await putKeys(

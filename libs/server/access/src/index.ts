@@ -40,7 +40,7 @@ export {
   type TokenSource,
 } from './authenticator.ts';
 export { grantedSpans, type Span } from './grants/authorize.ts';
-export { Caller, findSpan } from './grants/caller.ts';
+export { Caller } from './grants/caller.ts';
 export {
   type Claims,
   describeGroups,

@@ -1,5 +1,5 @@
-import { type Caller, findSpan, RequireToken, type Span } from '@holdfast/access';
-import { type OpResult, toPutRows, toRowsTransaction } from '@holdfast/client';
+import { RequireToken } from '@holdfast/access';
+import { type OpResult, toPutRows } from '@holdfast/client';
 import { Endpoint, Resource, RouteOptions } from '@holdfast/http';
 import { flag, json, parameter, REQUEST_ID, success, toJsonSchema } from '@holdfast/http/openapi';
 import {
@@ -95,27 +95,11 @@ export class ManyKeysController {
       deadlineMs: readDeadline(request),
     });
     getRequestContext(request).admitOperations(rows.count);
-    const permitted = toPermitted(client.caller, keyspace, operation);
-    client.submit(permitted, new ManyKeysReply(reply, permitted));
+    client.submit(operation, new ManyKeysReply(reply, operation));
   }
 }
 
 type RowsOperation = ReturnType<typeof toPutRows>;
-
-/**
- * A block needs one grant for all keys between its rows, whereas steps are permitted one by one.
- *
- * @throws HoldfastError as a put of a row that the caller may not write
- */
-function toPermitted(caller: Caller, keyspace: string, operation: RowsOperation): RowsOperation {
-  const mayWrite = (span: Span): boolean => caller.mayWrite({ name: keyspace }, span);
-  if (operation.kind === OpKind.putRows && mayWrite(findSpan(operation))) return operation;
-  const steps = operation.kind === OpKind.putRows ? toRowsTransaction(operation) : operation;
-  const denied = steps.transaction.success.find(({ key }) => !mayWrite({ key }));
-  // The check of `if_absent` would be refused first, as a read.
-  if (denied !== undefined) caller.permit({ kind: OpKind.put, keyspace, key: denied.key });
-  return steps;
-}
 
 /** The caller knows no steps, so errors name the row. */
 class ManyKeysReply extends KeyReply {

@@ -16,6 +16,7 @@ import {
   findReturned,
   HoldfastError,
   isWrite,
+  listRows,
   OpKind,
   RowBlockReader,
 } from '@holdfast/wire';
@@ -192,12 +193,27 @@ export class Caller {
       this.#usage?.operation(kind);
       return operation;
     }
-    const span = findSpan(operation);
-    operation.keyspace = this.#demand(isWrite(kind) ? 'write' : 'read', keyspace, span);
+    operation.keyspace =
+      kind === OpKind.putRows
+        ? this.#demandRows(keyspace, operation)
+        : this.#demand(isWrite(kind) ? 'write' : 'read', keyspace, findSpan(operation));
     if (returnsValue(operation)) this.#onAccess?.('read', keyspace);
     if (fence !== undefined) operation.fence = this.permitName('read', fence);
     this.#usage?.operation(kind);
     return operation;
+  }
+
+  /** A block is permitted at once if one grant has all keys between its rows, and otherwise row by row. */
+  #demandRows(name: string, { key, value = EMPTY_BYTES }: RequestedOperation): string | KeyspaceId {
+    const first = new RowBlockReader(value);
+    first.next();
+    const whole = { start: first.key, end: keySuccessor(key) };
+    const spans = this.mayWrite({ name }, whole) ? [whole] : listRows(value);
+    const bound = spans.map((span) => this.#demand('write', name, span));
+    const [granted = name, other] = new Set(bound.filter((one) => one !== name));
+    // One of the grants is for an earlier keyspace with this name.
+    if (other !== undefined) throw refusal('keyspace_hidden', { role: 'write', keyspace: name });
+    return granted;
   }
 
   /** A check discloses something about each of its keys, so it needs the right to read them all, whoever has sealed it. */
@@ -407,16 +423,7 @@ function refusal(
   }
 }
 
-/** The keys that an operation other than a transaction can reach. A block needs the right to all keys between its rows. */
-export function findSpan({
-  kind,
-  key,
-  endKey = EMPTY_BYTES,
-  value = EMPTY_BYTES,
-}: Pick<RequestedOperation, 'kind' | 'key' | 'endKey' | 'value'>): Span {
-  if (kind === OpKind.scan || kind === OpKind.deleteRange) return { start: key, end: endKey };
-  if (kind !== OpKind.putRows) return { key };
-  const rows = new RowBlockReader(value);
-  rows.next();
-  return { start: rows.key, end: keySuccessor(key) };
+/** The keys that an operation on one key or one interval can reach. */
+function findSpan({ kind, key, endKey = EMPTY_BYTES }: RequestedOperation): Span {
+  return kind === OpKind.scan || kind === OpKind.deleteRange ? { start: key, end: endKey } : { key };
 }

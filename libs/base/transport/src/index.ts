@@ -51,7 +51,7 @@ export {
   type WriteFields,
   type WriteMeter,
 } from './operation.ts';
-export { type RowsFields, toPutRows, toRowsTransaction } from './put-rows.ts';
+export { ROW_BYTES, type RowsFields, toChangedRows, toPutRows, toRowsTransaction } from './put-rows.ts';
 export { boundInKeyspace, rangeKey, readRangeKey } from './range-key.ts';
 export type { OperationTrace, SentFrame } from './trace.ts';
 export type {

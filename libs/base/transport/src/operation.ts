@@ -214,12 +214,16 @@ export interface TransactionOperation extends BaseOperation<typeof OpKind.transa
   readonly isStatement?: boolean | undefined;
 }
 
-/** Many puts as one transaction, whose result has no steps. Over HTTP, a failed condition can end as `HF_PRECONDITION_FAILED`. */
-export interface PutRowsOperation extends BaseOperation<typeof OpKind.putRows>, WriteFields {
-  /** From `RowBlockBuilder`. `key` is its greatest one. */
+/** Many writes as one transaction, whose result has no steps for them. Over HTTP, a failed condition can end as `HF_PRECONDITION_FAILED`. */
+export interface PutRowsOperation
+  extends
+    BaseOperation<typeof OpKind.putRows>,
+    WriteFields,
+    Pick<TransactionOperation, 'fingerprint' | 'isStatement'> {
+  /** See `row-block.ts` of `libs/base/wire`. `key` is its greatest one. */
   readonly value: Uint8Array;
-  /** Nothing is written if a key has a value. */
-  readonly condition?: typeof Condition.absent | undefined;
+  /** Nothing is written unless it holds for each key. `revisionEquals` is not available over HTTP. */
+  readonly condition?: typeof Condition.absent | typeof Condition.revisionEquals | undefined;
   /** Of all rows. Default: that of the keyspace. */
   readonly ttlMs?: Ttl | undefined;
 }

@@ -1,6 +1,19 @@
-import { formatKey } from '@holdfast/io';
-import { badRequest, describeRow, listRows, OpKind, type RowBlockBuilder } from '@holdfast/wire';
-import type { PutRowsOperation, TransactionOperation } from './operation.ts';
+import { EMPTY_BYTES, compareBytes, equalBytes, formatKey } from '@holdfast/io';
+import {
+  badRequest,
+  Condition,
+  describeRow,
+  expandBlock,
+  findResultStep,
+  joinResult,
+  OpKind,
+  RowBlockBuilder,
+  splitResult,
+} from '@holdfast/wire';
+import type { PutRowsOperation, RequestedCheck, RequestedStep, TransactionOperation } from './operation.ts';
+
+/** About what a row needs in a block besides its key and its value, in bytes. @internal */
+export const ROW_BYTES = 40;
 
 export type RowsFields = Omit<PutRowsOperation, 'kind' | 'key' | 'value'>;
 
@@ -28,8 +41,48 @@ export function toRowsTransaction({
   ttlMs,
   ...common
 }: PutRowsOperation): TransactionOperation {
-  const success = listRows(value).map((row) => ({ kind: OpKind.put, ...row, ttlMs, omitsResult: true }));
-  const checks = condition === undefined ? [] : success.map(({ key }) => ({ key, condition }));
-  const transaction = { checks, success, failure: [] };
-  return { ...common, kind: OpKind.transaction, key: success[0].key, transaction };
+  const parts = splitResult(value, common.isStatement === true);
+  const block = { ...parts, key: common.key, condition: condition ?? Condition.none };
+  const transaction = expandBlock(block, undefined, ttlMs);
+  return { ...common, kind: OpKind.transaction, key: transaction.success[0].key, transaction };
+}
+
+/**
+ * The block for a transaction of a statement that replaces or deletes rows at their revisions. Its response has no results for the
+ * rows. Undefined if the transaction does anything else, or is too large.
+ *
+ * @internal
+ */
+export function toChangedRows({
+  transaction,
+  ...common
+}: TransactionOperation): PutRowsOperation | undefined {
+  const { checks, success, failure } = transaction;
+  const result = findResultStep(transaction);
+  if (result?.value === undefined || checks.length === 0 || checks.length !== success.length - 1)
+    return undefined;
+  if (failure.length > 0 || !checks.every((check, i) => isChangedRow(check, success[i]))) return undefined;
+  const rows = new RowBlockBuilder(
+    success.reduce((sum, { key, value }) => sum + ROW_BYTES + key.length + (value?.length ?? 0), 0),
+  );
+  for (const [i, { revision }] of checks.entries())
+    rows.add(success[i].key, success[i].contentType ?? EMPTY_BYTES, success[i].value, revision);
+  const { block, lastKey } = rows.finish();
+  if (!rows.isWithinLimits || compareBytes(lastKey, result.key) > 0) return undefined;
+  const value = joinResult(result.value, block);
+  return {
+    ...common,
+    kind: OpKind.putRows,
+    key: result.key,
+    value,
+    condition: Condition.revisionEquals,
+    ttlMs: 'never',
+  };
+}
+
+function isChangedRow({ key, condition, retryOf }: RequestedCheck, step: RequestedStep): boolean {
+  const isPlain = step.kind === OpKind.delete || (step.kind === OpKind.put && step.ttlMs === 'never');
+  return (
+    isPlain && condition === Condition.revisionEquals && retryOf === undefined && equalBytes(key, step.key)
+  );
 }

@@ -1,5 +1,5 @@
 import { assert, EMPTY_BYTES, encodeInt64, type Kernels, type KeyspaceId, type RangeId } from '@holdfast/io';
-import { Condition, type Consistency, OpFlag, OpKind, valueBytesLimit } from './data-ops.ts';
+import { Condition, type Consistency, isTransaction, OpFlag, OpKind, valueBytesLimit } from './data-ops.ts';
 import {
   encodeFrame,
   FRAME_HEADER_BYTES,
@@ -498,7 +498,7 @@ export class DataRequestBuilder implements PayloadSource {
     const { ttlMs = 0, contentType = EMPTY_BYTES, idempotencyKey = EMPTY_BYTES } = options;
     const { expiresAtMs = 0 } = options;
     // Both take the place of the end key.
-    const context = (kind === OpKind.transaction ? options.fingerprint : options.context) ?? EMPTY_BYTES;
+    const context = (isTransaction(kind) ? options.fingerprint : options.context) ?? EMPTY_BYTES;
     assert(context.length <= KEY_BYTES_MAX, 'context longer than KEY_BYTES_MAX');
     assert(contentType.length <= CONTENT_TYPE_BYTES_MAX, 'content type longer than CONTENT_TYPE_BYTES_MAX');
     assert(idempotencyKey.length <= IDEMPOTENCY_KEY_BYTES_MAX, 'idempotency key too long');

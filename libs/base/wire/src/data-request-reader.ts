@@ -38,6 +38,7 @@ import { scalarU32, scalarU53, scalarU8, vectorAt, verifyTable } from './verifie
 import { WRITE_WINDOW_STEP } from './write-window.ts';
 import { FINGERPRINT_BYTES } from './fingerprint.ts';
 import { SCAN_SEGMENT_BYTES, type ScanSegment } from './scan-segment.ts';
+import { type RowBlock, splitResult } from './row-block.ts';
 
 /**
  * A verified batch of operations, read in place without an object per operation. The caller keeps indexes below
@@ -152,7 +153,7 @@ export class DataRequestReader {
       view.getUint8(at + OP.idempotencyLength) |
       view.getUint8(at + OP.contentTypeLength);
     if (kind === OpKind.deleteRange && view.getUint8(at + OP.condition) !== 0) return 'HF_BAD_REQUEST';
-    if (kind === OpKind.putRows && view.getUint8(at + OP.condition) > Condition.absent)
+    if (kind === OpKind.putRows && view.getUint8(at + OP.condition) === Condition.exists)
       return 'HF_BAD_REQUEST';
     if (kind === OpKind.changeSet && this.rangeId(index) !== LEADERLESS_RANGE) return 'HF_UNSUPPORTED';
     const isOfKeyspace =
@@ -287,7 +288,7 @@ export class DataRequestReader {
   /** See {@link OpFlag.isStatement}. */
   isStatement(index: number): boolean {
     const flags = this.#view.getUint8(this.#at(index) + OP.flags);
-    return (flags & OpFlag.isStatement) !== 0 && this.kind(index) === OpKind.transaction;
+    return (flags & OpFlag.isStatement) !== 0 && isTransaction(this.kind(index));
   }
 
   /** Write: the record of its idempotency key is kept for minutes instead of a day. */
@@ -322,9 +323,13 @@ export class DataRequestReader {
   /** The fingerprint that the sender of a transaction has supplied, if any. */
   fingerprint(index: number): Uint8Array | undefined {
     const length = this.#view.getUint16(this.#at(index) + OP.endKeyLength, true);
-    return length === FINGERPRINT_BYTES && this.kind(index) === OpKind.transaction
-      ? this.endKey(index)
-      : undefined;
+    return length === FINGERPRINT_BYTES && isTransaction(this.kind(index)) ? this.endKey(index) : undefined;
+  }
+
+  /** The parts of a `putRows`, as views. They are not verified. */
+  rowBlock(index: number): RowBlock {
+    const { rows, result } = splitResult(this.value(index), this.isStatement(index));
+    return { rows, result, key: this.key(index), condition: this.condition(index) };
   }
 
   contentType(index: number): Uint8Array {

@@ -196,10 +196,14 @@ export {
 export {
   type BlockRow,
   countRows,
+  expandBlock,
+  joinResult,
   listRows,
+  type RowBlock,
   ROW_BLOCK_VERSION,
   RowBlockBuilder,
   RowBlockReader,
+  splitResult,
   verifyRowBlock,
 } from './row-block.ts';
 export { asksForTime, ClockHealth, encodeTimePing, encodeTimePong, readTimePong } from './time-ping.ts';

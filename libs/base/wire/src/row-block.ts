@@ -1,9 +1,14 @@
 /**
- * The value of `putRows`: stored rows of one keyspace, one for each key, without revisions and without expiry. The operation stands for a
- * transaction with a put for each row, in the order of the keys, that asks for no results. With the condition `absent`, that transaction
- * also checks that no key has a value (ADR 0177).
+ * The value of `putRows`: stored rows of one keyspace, one for each key, without expiry. The operation stands for a transaction with a step
+ * for each row, in the order of the keys, that asks for no results (ADR 0177). Its condition adds a check of each key:
+ *
+ * - `absent`: the key has no value.
+ * - `revisionEquals`: the key has the revision of its row. Only such rows have revisions, and only they can be deletions.
+ *
+ * The transaction of a statement ends with a `result` step on the key of the operation. Its value is `u32 bytes | result | rows`.
  */
-import { equalBytes } from '@holdfast/io';
+import { compareBytes, concatBytes, EMPTY_BYTES, loadU32, storeU32 } from '@holdfast/io';
+import { Condition, OpKind, StepKind } from './data-ops.ts';
 import { ProtocolError } from './holdfast-error.ts';
 import {
   ROW_BLOCK_ROWS_MAX,
@@ -19,8 +24,33 @@ export const ROW_BLOCK_VERSION = 7;
 /** The bytes of a stored value before its content type. */
 const VALUE_HEAD_BYTES = 2;
 
+const RESULT_HEAD_BYTES = 4;
+
 /** Its bytes are views of its block. */
 export type BlockRow = Readonly<Record<'key' | 'contentType' | 'value', Uint8Array>>;
+
+/** What a `putRows` consists of. */
+export interface RowBlock {
+  readonly rows: Uint8Array;
+  /** The greatest key of the transaction: that of the result, or else of the last row. */
+  readonly key: Uint8Array;
+  readonly condition: Condition;
+  readonly result?: Uint8Array | undefined;
+}
+
+/** The value of the `putRows` of a statement. */
+export function joinResult(result: Uint8Array, rows: Uint8Array): Uint8Array {
+  const head = new Uint8Array(RESULT_HEAD_BYTES);
+  storeU32(head, 0, result.length);
+  return concatBytes([head, result, rows]);
+}
+
+/** The inverse of {@link joinResult}, as views. A value that is cut off has no rows. */
+export function splitResult(value: Uint8Array, isStatement: boolean): Pick<RowBlock, 'rows' | 'result'> {
+  if (!isStatement || value.length < RESULT_HEAD_BYTES) return { rows: value };
+  const end = RESULT_HEAD_BYTES + loadU32(value, 0);
+  return { rows: value.subarray(end), result: value.subarray(RESULT_HEAD_BYTES, end) };
+}
 
 /** Iterates over a block that was built or verified in this process. `value` is the stored value. */
 export class RowBlockReader extends StoredRowsReader {
@@ -31,8 +61,9 @@ export class RowBlockReader extends StoredRowsReader {
     this.#block = block;
   }
 
-  /** Where the user's bytes begin in the block. They end at `valueEnd`. */
+  /** Where the user's bytes begin in the block. They end at `valueEnd`. A deletion has none. */
   get contentStart(): number {
+    if (!this.isValue) return this.valueEnd;
     return this.valueStart + VALUE_HEAD_BYTES + this.#block[this.valueStart + 1];
   }
 
@@ -50,9 +81,63 @@ export function listRows(block: Uint8Array): readonly BlockRow[] {
 }
 
 export function countRows(block: Uint8Array): number {
-  let count = 0;
-  for (const rows = new RowBlockReader(block); rows.next();) count++;
-  return count;
+  const rows = new RowBlockReader(block);
+  while (rows.next());
+  return rows.index + 1;
+}
+
+interface BlockCheck<Keyspace> {
+  readonly keyspace: Keyspace;
+  readonly key: Uint8Array;
+  readonly condition: Condition;
+  readonly revision: number;
+  readonly value: Uint8Array;
+}
+
+interface BlockStep<Keyspace, Ttl> extends BlockRow {
+  readonly kind: typeof OpKind.put | typeof OpKind.delete | typeof StepKind.result;
+  readonly keyspace: Keyspace;
+  readonly ttlMs: Ttl;
+  readonly ttlByDefault?: boolean;
+  readonly omitsResult: boolean;
+}
+
+/** The transaction that a block stands for. Clients and nodes name keyspaces and times to live in their own ways. */
+export function expandBlock<Keyspace, Ttl>(
+  block: RowBlock,
+  keyspace: Keyspace,
+  ttlMs: Ttl,
+  ttlByDefault = false,
+): {
+  readonly checks: readonly BlockCheck<Keyspace>[];
+  readonly success: readonly BlockStep<Keyspace, Ttl>[];
+  readonly failure: readonly never[];
+} {
+  const { condition, result } = block;
+  const checks: BlockCheck<Keyspace>[] = [];
+  const success: BlockStep<Keyspace, Ttl>[] = [];
+  const addStep = (kind: BlockStep<Keyspace, Ttl>['kind'], { key, contentType, value }: BlockRow): void => {
+    const omitsResult = kind === OpKind.put;
+    success.push({
+      kind,
+      keyspace,
+      key,
+      contentType,
+      value,
+      ttlMs,
+      omitsResult,
+      ...(ttlByDefault && { ttlByDefault }),
+    });
+  };
+  for (const rows = new RowBlockReader(block.rows); rows.next();) {
+    const { row, revision } = rows;
+    if (condition !== Condition.none)
+      checks.push({ keyspace, key: row.key, condition, revision, value: EMPTY_BYTES });
+    addStep(rows.isValue ? OpKind.put : OpKind.delete, row);
+  }
+  if (result !== undefined)
+    addStep(StepKind.result, { key: block.key, contentType: EMPTY_BYTES, value: result });
+  return { checks, success, failure: [] };
 }
 
 /** Within these limits, the transaction of a block is within its own, also with its checks. */
@@ -64,20 +149,28 @@ function isWithinLimits(rows: number, keyBytes: number, bytes: number): boolean 
   );
 }
 
-/** @throws ProtocolError unless the bytes are a block within the limits that ends with this key */
-export function verifyRowBlock(block: Uint8Array, lastKey: Uint8Array): void {
+/** @throws ProtocolError unless it is a block within the limits */
+export function verifyRowBlock({ rows: block, key, condition, result }: RowBlock): void {
   const rows = new StoredRowsReader(block);
-  let [count, keyBytes] = [0, 0];
-  for (; rows.next(); count++) {
-    const { valueStart, valueEnd } = rows;
-    if (!rows.isValue || rows.isSameKey || block[valueStart] !== 0)
+  const isCompared = condition === Condition.revisionEquals;
+  let keyBytes = 0;
+  while (rows.next()) {
+    const { valueStart, valueEnd, isValue } = rows;
+    if (
+      rows.isSameKey ||
+      rows.revision > 0 !== isCompared ||
+      (isValue ? block[valueStart] !== 0 : !isCompared)
+    )
       throw new ProtocolError('malformed', 'row of a block');
-    if (valueEnd - valueStart - VALUE_HEAD_BYTES - block[valueStart + 1] > VALUE_BYTES_MAX)
+    if (isValue && valueEnd - valueStart - VALUE_HEAD_BYTES - block[valueStart + 1] > VALUE_BYTES_MAX)
       throw new ProtocolError('limit', 'value of a block');
     keyBytes += rows.keyBytes;
   }
-  if (count === 0 || !equalBytes(rows.key, lastKey)) throw new ProtocolError('malformed', 'end of a block');
-  if (!isWithinLimits(count, keyBytes, block.length)) throw new ProtocolError('limit', 'size of a block');
+  const order = compareBytes(rows.key, key);
+  if (rows.index < 0 || (result === undefined ? order !== 0 : order > 0))
+    throw new ProtocolError('malformed', 'end of a block');
+  if (!isWithinLimits(rows.index + 1, keyBytes, block.length))
+    throw new ProtocolError('limit', 'size of a block');
 }
 
 /** Collects rows in any order. Their keys, content types and values must be within the limits of a put. */
@@ -99,8 +192,10 @@ export class RowBlockBuilder {
     return isWithinLimits(this.count, this.#keyBytes, this.#rows.byteLength);
   }
 
-  add(key: Uint8Array, contentType: Uint8Array, value: Uint8Array): void {
-    this.#rows.addValue(key, contentType, value);
+  /** @param value undefined: a deletion @param revision for the condition `revisionEquals` */
+  add(key: Uint8Array, contentType: Uint8Array, value: Uint8Array | undefined, revision = 0): void {
+    if (value === undefined) this.#rows.add(key, undefined, revision);
+    else this.#rows.addValue(key, contentType, value, revision);
     this.#keyBytes += key.length;
   }
 

@@ -62,9 +62,9 @@ export class StoredRowsBuilder {
     if (value !== undefined) bytes.set(value, at + key.length);
   }
 
-  /** Adds a value that does not expire, without a revision. */
-  addValue(key: Uint8Array, contentType: Uint8Array, value: Uint8Array): void {
-    const keyAt = this.#head(key.length, 2 + contentType.length + value.length, 0, true);
+  /** Adds a value that does not expire. */
+  addValue(key: Uint8Array, contentType: Uint8Array, value: Uint8Array, revision: number): void {
+    const keyAt = this.#head(key.length, 2 + contentType.length + value.length, revision, true);
     const { bytes } = this.#rows;
     const at = keyAt + key.length;
     bytes.set(key, keyAt);

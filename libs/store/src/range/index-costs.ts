@@ -154,15 +154,17 @@ export class IndexCosts {
   }
 
   *#ofBlock(keyspace: number, block: Uint8Array, areNew: boolean): Work<number> {
-    let [steps, count] = [0, 0];
-    for (const rows = new RowBlockReader(block); rows.next(); count++) {
-      if (count > 0 && steps > TRANSACTION_INDEX_STEPS_MAX) return steps;
+    let steps = 0;
+    const rows = new RowBlockReader(block);
+    while (rows.next()) {
+      if (rows.index > 0 && steps > TRANSACTION_INDEX_STEPS_MAX) return steps;
       const key = briefDataKey(keyspace, rows.key);
       const old = areNew ? undefined : yield* awaited(this.#tree.get(key));
       if (old !== undefined) steps += yield* awaited(this.ofStored(key, old.value));
-      steps += yield* this.#ofVersion(key, block.subarray(rows.contentStart, rows.valueEnd));
+      if (rows.isValue)
+        steps += yield* this.#ofVersion(key, block.subarray(rows.contentStart, rows.valueEnd));
     }
-    return count > 1 ? steps : Math.min(steps, TRANSACTION_INDEX_STEPS_MAX);
+    return rows.index > 0 ? steps : Math.min(steps, TRANSACTION_INDEX_STEPS_MAX);
   }
 
   *#ofTransaction(

@@ -2,7 +2,8 @@
 import { bytes, combinePuts, HoldfastError, toRowsTransaction } from '@holdfast/client';
 import { Prng, randomChance, randomInteger, randomPick, utf8 } from '@holdfast/io';
 import { SimulatedCluster } from '@holdfast/sim';
-import { Condition, OpKind } from '@holdfast/wire';
+import { toChangedRows } from '@holdfast/transport';
+import { Condition, FINGERPRINT_BYTES, OpKind, StepKind } from '@holdfast/wire';
 import { expect, it } from 'vitest';
 
 const NAMES = ['blocks', 'steps'];
@@ -15,6 +16,31 @@ const ODD_VALUES = [
   ['text/plain', '{"n":1}'],
   ['application/octet-stream', ''],
 ];
+
+/** The batch of a statement, which deletes some of the rows. A row without a value fails its check. */
+async function toChange(db, keyspace, rows, idempotencyKey, round) {
+  const checks = await Promise.all(
+    rows.map(async ({ key }) => {
+      const { found, revision } = await db.execute({ kind: OpKind.get, keyspace, key });
+      return { key, condition: Condition.revisionEquals, revision: found ? revision : 1 };
+    }),
+  );
+  const steps = rows.map((row, i) =>
+    (i + round) % 4 === 0
+      ? { kind: OpKind.delete, key: row.key }
+      : { kind: OpKind.put, ...row, ttlMs: 'never' },
+  );
+  const result = { kind: StepKind.result, key: new Uint8Array(9).fill(0xff), value: utf8(`saved ${round}`) };
+  return toChangedRows({
+    kind: OpKind.transaction,
+    keyspace,
+    key: rows[0].key,
+    transaction: { checks, success: [...steps, result], failure: [] },
+    idempotencyKey,
+    isStatement: true,
+    fingerprint: new Uint8Array(FINGERPRINT_BYTES),
+  })!;
+}
 
 it.each([
   ['nothing', {}],
@@ -40,11 +66,19 @@ it.each([
       return `${error.code} ${error.outcome} ${error.detail?.replace(/blocks|steps/, '')}`;
     };
     const seen = new Set<string>();
-    for (let round = 0; round < 80; round++) {
+    const expired = new Set<string>();
+    let keys = new Set<string>();
+    for (let round = 0; round < 120; round++) {
+      const isChange = round % 3 === 2;
       const first = randomInteger(random, 0, 1100);
-      const keys = new Set(
-        Array.from({ length: randomInteger(random, 1, 8) }, () => `k${first + randomInteger(random, 0, 30)}`),
-      );
+      // A change has the keys of the round before it.
+      if (!isChange)
+        keys = new Set(
+          Array.from(
+            { length: randomInteger(random, 1, 8) },
+            () => `k${first + randomInteger(random, 0, 30)}`,
+          ),
+        );
       const rows = [...keys].map((key) => {
         const usual = [JSON_TYPE, `{"n":${randomInteger(random, 0, 2000)}}`];
         const [type, value] = randomChance(random, 0.05) ? randomPick(random, ODD_VALUES) : usual;
@@ -52,6 +86,7 @@ it.each([
       });
       const condition = randomChance(random, 0.5) ? Condition.absent : undefined;
       const before = randomPick(random, ['nothing', 'nothing', 'set', 'delete', 'expire']);
+      if (before === 'expire') expired.add([...keys][0]);
       const outcomes: string[] = [];
       for (const keyspace of NAMES) {
         const ttlMs = before === 'expire' ? 1 : undefined;
@@ -63,23 +98,29 @@ it.each([
               .catch(describe),
           );
         if (before === 'delete') await cluster.settle(db.keyspace(keyspace).delete(rows[0].key));
-        if (round === 50) await cluster.settle(db.cluster.split(keyspace, 'k515'));
+        if (round === 75) await cluster.settle(db.cluster.split(keyspace, 'k515'));
         await cluster.pass(5);
-        const block = combinePuts(rows, { keyspace, condition, idempotencyKey: utf8(`${keyspace}${round}`) });
+        const idempotencyKey = utf8(`${keyspace}${round}`);
+        const block = isChange
+          ? await cluster.settle(toChange(db, keyspace, rows, idempotencyKey, round))
+          : combinePuts(rows, { keyspace, condition, idempotencyKey });
         const operation =
           keyspace === 'steps' && block.kind === OpKind.putRows ? toRowsTransaction(block) : block;
         const send = () =>
-          db
-            .execute(operation)
-            .then((result) => `${result.succeeded} ${result.transaction().failedCheck}`, describe);
+          db.execute(operation).then((result) => {
+            const { failedCheck, results } = result.transaction();
+            return `${result.succeeded} ${failedCheck} ${isChange && results.at(-1)?.value.toHex()}`;
+          }, describe);
         const outcome = await cluster.settle(send());
         expect(await cluster.settle(send())).toBe(outcome);
         outcomes.push(outcome);
       }
       expect(outcomes[0], `round ${round}`).toBe(outcomes[1]);
-      seen.add(outcomes[0].split(' ')[0]);
+      seen.add(`${isChange ? 'change' : 'load'} ${outcomes[0].split(' ')[0]}`);
     }
-    expect([...seen]).toEqual(expect.arrayContaining(['true', 'false']));
+    expect([...seen]).toEqual(
+      expect.arrayContaining(['load true', 'load false', 'change true', 'change false']),
+    );
     const read = async (name: string) => {
       const keyspace = db.keyspace(name, bytes);
       const stored = await Array.fromAsync(keyspace.scan(), (row) => [
@@ -89,14 +130,16 @@ it.each([
         row.expiresAtMs === undefined,
       ]);
       await keyspace.set('end', utf8('{"n":-99}'), { contentType: JSON_TYPE });
-      const puts: string[] = [];
+      const events: string[] = [];
       for await (const event of keyspace.watch({ from })) {
         if (event.key === 'end') break;
-        if (event.type === 'put') puts.push(`${event.key} ${event.value.toHex()}`);
+        // The history has an expiry as a deletion, at the time of its sweep.
+        if (event.type === 'put' || !expired.has(event.key))
+          events.push(`${event.key} ${event.type === 'put' && event.value.toHex()}`);
       }
       const { missing = [], foreign = [] } = index ? await db.indexes.verify(name, 'by_n') : {};
       expect([...missing, ...foreign]).toEqual([]);
-      return { stored, puts };
+      return { stored, events };
     };
     expect(await cluster.settle(read('blocks'))).toEqual(await cluster.settle(read('steps')));
   },

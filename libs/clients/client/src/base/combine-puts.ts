@@ -1,10 +1,7 @@
 import { EMPTY_BYTES } from '@holdfast/io';
-import { type PutOperation, type RowsFields, toPutRows } from '@holdfast/transport';
+import { type PutOperation, ROW_BYTES, type RowsFields, toPutRows } from '@holdfast/transport';
 import { OpKind, RowBlockBuilder } from '@holdfast/wire';
 import { validateOperation } from './refusal.ts';
-
-/** About what a row needs in a block besides its key and its value, in bytes. */
-const ROW_BYTES = 40;
 
 /**
  * The operation that writes at least one row, all or none.

@@ -5,10 +5,11 @@ import {
   execute,
   type Idempotency,
   type OpResult,
+  toChangedRows,
   type TransactionRequest,
   type Transport,
 } from '@holdfast/transport';
-import { FINGERPRINT_BYTES, type OperationRecord, OpKind } from '@holdfast/wire';
+import { FINGERPRINT_BYTES, hasCode, type OperationRecord, OpKind } from '@holdfast/wire';
 import { deriveKey } from './statement-keys.ts';
 
 /** It is above all UTF-8. */
@@ -71,7 +72,14 @@ export class RecordAccess {
       meter,
       deadlineMs: this.leftMs,
     };
-    return execute(this.#transport, operation, asIs, undefined);
+    const sendSteps = (): Promise<OpResult> => execute(this.#transport, operation, asIs, undefined);
+    const block = this.change.batchRows === undefined ? undefined : toChangedRows(operation);
+    if (block === undefined) return sendSteps();
+    return execute(this.#transport, block, asIs, undefined).catch((error: unknown) => {
+      // A node of 0.1.0 knows no blocks.
+      if (!hasCode(error, 'HF_UNSUPPORTED')) throw error;
+      return sendSteps();
+    });
   }
 
   /** Asks all ranges. */

@@ -1,9 +1,7 @@
-import { EMPTY_BYTES } from '@holdfast/io';
 import {
-  Condition,
   type DataRequestReader,
+  expandBlock,
   isTransaction,
-  listRows,
   OpKind,
   ProtocolError,
   readTransaction,
@@ -41,20 +39,7 @@ export function toTransaction(reader: DataRequestReader, op: number): Transactio
 /** @throws ProtocolError */
 function decode(reader: DataRequestReader, op: number, bytes: Uint8Array): Transaction {
   if (reader.kind(op) === OpKind.transaction) return readTransaction(bytes);
-  verifyRowBlock(bytes, reader.key(op));
-  const [keyspace, condition] = [reader.keyspaceId(op), reader.condition(op)];
-  const [ttlMs, ttlByDefault] = [reader.ttlMs(op), reader.ttlByDefault(op)];
-  const success = listRows(bytes).map(({ key, contentType, value }) => ({
-    kind: OpKind.put,
-    keyspace,
-    key,
-    contentType,
-    value,
-    ttlMs,
-    ttlByDefault,
-    omitsResult: true,
-  }));
-  const checked = condition === Condition.none ? [] : success;
-  const checks = checked.map(({ key }) => ({ keyspace, key, condition, revision: 0, value: EMPTY_BYTES }));
-  return { checks, success, failure: [] };
+  const block = reader.rowBlock(op);
+  verifyRowBlock(block);
+  return expandBlock(block, reader.keyspaceId(op), reader.ttlMs(op), reader.ttlByDefault(op));
 }

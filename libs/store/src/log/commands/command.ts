@@ -25,7 +25,8 @@ import type { CommandVersion } from '../../base/format-version.ts';
  * schema         tree key            a `SchemaChange` of the keyspace, for the range that has the key; only op
  * restoreStep    first tree key      a `RestoreRequest`; only op
  * restoreRows    first tree key      u8 `RestoreFlag`s | stored rows of the keyspace; only op
- * putRows        last tree key       a block of rows, see `row-block.ts` of `libs/base/wire`; only op. Its condition applies to each key
+ * putRows        last tree key       a block of rows, see `row-block.ts` of `libs/base/wire`; only op. Its condition applies to each key.
+ *                                    With bit 0x80, it has the key of a `result`, which follows as its second step
  * prepare                            `PrepareHead`: applies to the next ops, one transaction for each member of the group. They
  *                                    lock their keys and write nothing yet
  * decide                             `Votes`: applies to the next op, a transaction. It also applies to

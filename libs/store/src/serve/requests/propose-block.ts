@@ -19,11 +19,12 @@ export function findBlock(
   const mayWait = replica.locks.isOpen || !replica.reservations.isEmpty;
   if (mayWait || reader.ttlMs(op) !== 0 || replica.unique?.has(keyspace) === true) return undefined;
   if ((keyspaces.findFull(keyspace) ?? keyspaces.findRecovering(keyspace)) !== undefined) return undefined;
-  const first = new RowBlockReader(reader.value(op));
+  const given = reader.rowBlock(op);
+  const first = new RowBlockReader(given.rows);
   if (!first.next() || !rangeContains(replica.descriptor, keyspace, first.key)) return undefined;
-  const block = copyBytes(reader.value(op));
+  const block = copyBytes(given.rows);
   try {
-    verifyRowBlock(block, reader.key(op));
+    verifyRowBlock(given);
   } catch (error) {
     if (error instanceof ProtocolError) return undefined;
     throw error;
@@ -31,6 +32,7 @@ export function findBlock(
   const limits = keyspaces.getLimits(keyspace);
   const [keyBytesMax, valueBytesMax] = [limits?.keyBytesMax || Infinity, limits?.valueBytesMax || Infinity];
   for (const rows = new RowBlockReader(block); rows.next();) {
+    if (!rows.isValue) continue;
     if (rows.keyBytes > keyBytesMax || rows.valueEnd - rows.contentStart > valueBytesMax) return undefined;
     if (!hasJsonType(block, rows.valueStart) && isSuspect(rows.row)) return undefined;
     markPlainJson(block, rows.valueStart, rows.valueEnd);
@@ -38,13 +40,14 @@ export function findBlock(
   return block;
 }
 
-/** A block is alone in its command, so the tree has everything before it. */
-export function proposeBlock(writes: WriteProposer, write: PendingWrite, block: Uint8Array): void {
+/** A block is alone in its command, so the tree has everything before it. @param rows from {@link findBlock} */
+export function proposeBlock(writes: WriteProposer, write: PendingWrite, rows: Uint8Array): void {
   const { call, op, replica } = write;
-  const { reader } = call;
-  const condition = conditionInLog(reader.condition(op));
-  writes
-    .command(write, 1, true)
-    .write(MutationKind.putRows, reader.keyspaceId(op), reader.key(op), block, condition);
+  const keyspace = call.reader.keyspaceId(op);
+  const { key, condition, result } = call.reader.rowBlock(op);
+  const hasResult = result !== undefined;
+  const command = writes.command(write, hasResult ? 2 : 1, true);
+  command.write(MutationKind.putRows, keyspace, key, rows, conditionInLog(condition), 0, hasResult);
+  if (hasResult) command.write(MutationKind.result, keyspace, key, result);
   writes.wake(replica);
 }

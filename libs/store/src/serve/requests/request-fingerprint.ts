@@ -33,18 +33,14 @@ export class RequestFingerprints {
   /** The fingerprint of a write. */
   of(reader: DataRequestReader, op: number): Uint8Array {
     const supplied = reader.fingerprint(op);
-    const transaction = supplied && toTransaction(reader, op);
-    return supplied && transaction ? this.#bind(supplied, transaction) : this.#hash(reader, op);
+    if (supplied === undefined) return this.#hash(reader, op);
+    if (reader.kind(op) === OpKind.putRows) return this.#bind(supplied, new Set([reader.keyspaceId(op)]));
+    const transaction = toTransaction(reader, op);
+    return transaction ? this.#bind(supplied, listKeyspaces(transaction)) : this.#hash(reader, op);
   }
 
-  /**
-   * Senders know keyspaces by name. With the ids, a request for keyspaces that were recreated is another one. The attempts of a
-   * change with a result have only the keyspace of that step in common.
-   */
-  #bind(supplied: Uint8Array, transaction: Transaction): Uint8Array {
-    const result = findResultStep(transaction);
-    const steps = result === undefined ? [...transaction.checks, ...allSteps(transaction)] : [result];
-    const ids = new Set(steps.map(({ keyspace }) => keyspace));
+  /** Senders know keyspaces by name. With the ids, a request for keyspaces that were recreated is another one. */
+  #bind(supplied: Uint8Array, ids: ReadonlySet<number>): Uint8Array {
     // The first byte stays 0, which is no kind of operation.
     const bytes = new Uint8Array(1 + supplied.length + 4 * ids.size);
     bytes.set(supplied, 1);
@@ -79,4 +75,11 @@ export class RequestFingerprints {
     storeU53(bytes, 32, valueBytes);
     return this.#kernels.sha256(bytes.subarray(0, valueAt + valueBytes)).subarray(0, FINGERPRINT_BYTES);
   }
+}
+
+/** The attempts of a change with a result have only the keyspace of that step in common. */
+function listKeyspaces(transaction: Transaction): ReadonlySet<number> {
+  const result = findResultStep(transaction);
+  const steps = result === undefined ? [...transaction.checks, ...allSteps(transaction)] : [result];
+  return new Set(steps.map(({ keyspace }) => keyspace));
 }

@@ -28,7 +28,7 @@ export function measureWrite(
   const kind = reader.kind(op);
   if (kind === OpKind.putRows) {
     const isRefused = answer !== undefined && readTransactionAnswer(answer).failedCheck !== undefined;
-    return isRefused ? 0 : measureBlock(reader.value(op), feeds.get(reader.keyspaceId(op)));
+    return isRefused ? 0 : measureBlock(reader.rowBlock(op).rows, feeds.get(reader.keyspaceId(op)));
   }
   if (kind !== OpKind.transaction) {
     if (!mayCreateKey(kind) && kind !== OpKind.changeSet) return 0;
@@ -55,6 +55,7 @@ export function measureWrite(
 function measureBlock(block: Uint8Array, prefixes: readonly Uint8Array[] | undefined): number {
   let sum = 0;
   for (const rows = new RowBlockReader(block); rows.next();) {
+    if (!rows.isValue) continue;
     const bytes = rows.keyBytes + rows.valueEnd - rows.contentStart;
     sum += prefixes === undefined ? bytes : bytes * countCopies(rows.key, prefixes);
   }

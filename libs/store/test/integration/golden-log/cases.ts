@@ -15,6 +15,7 @@ import {
   prepareAlone,
   prepareGroup,
   put,
+  changeRows,
   putRows,
   readCheck,
   resolveGroup,
@@ -573,6 +574,29 @@ export const CASES: Readonly<Record<string, readonly Command[]>> = {
     putRows('between', { 0: 0, 2: 2 }, true),
     putRows('replacing', { 2: 5, 4: 4 }),
     putRows('invalid', { 4: 6, 5: 'five' }),
+  ],
+  'blocks of changed rows': [
+    ...createIndex(1, ['+a']),
+    setSchema('{"properties":{"a":{"type":"integer"}}}'),
+    putRows('rows', { 1: 1, 2: 2, 3: 3, 4: 4 }),
+    changeRows('first', [
+      ['1', 311, 5],
+      ['2', 310],
+    ]),
+    changeRows('first', [
+      ['1', 311, 5],
+      ['2', 311],
+    ]),
+    changeRows('first', [['3', 311, 6]]),
+    changeRows('second', [
+      ['3', 311],
+      ['4', 311, 'four'],
+    ]),
+    changeRows('second', [['2', 311, 7]]),
+    changeRows('second', [
+      ['3', 311, 3],
+      ['4', 311],
+    ]),
   ],
   'the keys of a table': [
     setSchema('{}', [

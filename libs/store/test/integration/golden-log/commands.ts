@@ -423,6 +423,30 @@ export function putRows(name: string, rows: Readonly<Record<string, unknown>>, i
   ];
 }
 
+/** A batch of a statement as a block. @param rows each with its revision, and its new field `a`; undefined deletes it */
+export function changeRows(
+  name: string,
+  rows: readonly (readonly [key: string, revision: number, a?: unknown])[],
+): Command {
+  return [
+    `batch ${name} of ${JSON.stringify(rows)}`,
+    (command) => {
+      const builder = new RowBlockBuilder(64);
+      for (const [key, revision, a] of rows)
+        builder.add(
+          utf8(key),
+          utf8(JSON_TYPE),
+          a === undefined ? undefined : utf8(JSON.stringify({ a })),
+          revision,
+        );
+      command.idempotencyKey(utf8(name), new Uint8Array(FINGERPRINT_BYTES), 2 ** 45, true);
+      const { block } = builder.finish();
+      command.write(MutationKind.putRows, KEYSPACE, utf8('z'), block, ConditionKind.revisionEquals, 0, true);
+      command.write(MutationKind.result, KEYSPACE, utf8('z'), utf8('saved'));
+    },
+  ];
+}
+
 function encodeHead(serial: number, members: readonly MemberHead[]): Uint8Array {
   const id = encodeTransactionId(rangeId(9), 1, serial);
   return encodePrepareHead({ id, anchor: dataKey(1000, utf8('anchor')), members });

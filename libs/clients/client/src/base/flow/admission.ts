@@ -1,5 +1,5 @@
 import { type CallOptions, listQueueSteps, type Operation, type Transport } from '@holdfast/transport';
-import { countRows, isWrite, OpKind } from '@holdfast/wire';
+import { countRows, isWrite, OpKind, splitResult } from '@holdfast/wire';
 import { FLOW_OPERATION_BYTES, transactionBytes } from '../limits.ts';
 import type { FlowControl } from './flow-control.ts';
 import { LANE, type LaneId, type Resend } from './lane.ts';
@@ -56,8 +56,9 @@ export function chooseLane({ kind, deadlineMs, transaction }: Operation): LaneId
 }
 
 /** How much of the window an operation takes, in bytes. */
-export function costOf({ kind, key, value, transaction }: Operation): number {
-  if (kind === OpKind.putRows) return countRows(value) * FLOW_OPERATION_BYTES + value.length;
+export function costOf({ kind, key, value, transaction, isStatement = false }: Operation): number {
+  if (kind === OpKind.putRows)
+    return countRows(splitResult(value, isStatement).rows) * FLOW_OPERATION_BYTES + value.length;
   if (transaction === undefined) return FLOW_OPERATION_BYTES + key.length + (value?.length ?? 0);
   const { checks, success, enqueue = [] } = transaction;
   const steps = Math.max(1, checks.length + success.length + listQueueSteps(transaction).length);

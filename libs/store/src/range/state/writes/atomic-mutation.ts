@@ -65,7 +65,7 @@ export function hasSucceeded(
   { kind }: Pick<AtomicMutation, 'kind'>,
   { succeeded }: MutationOutcome,
 ): boolean {
-  return kind !== MutationKind.transaction || succeeded;
+  return (kind !== MutationKind.transaction && kind !== MutationKind.putRows) || succeeded;
 }
 
 /** The step of the kind `result`, if the mutation has one: see `result-step.ts` of `libs/base/wire`. */
@@ -113,7 +113,9 @@ export function readUnit(command: CommandReader): AtomicMutation {
   }
   const step = readStep(command);
   const checks = step.condition === ConditionKind.none ? [] : [step];
-  return { op, kind, revision, idempotencyKey, votes, checks, success: [step], failure: [] };
+  const hasResult = kind === MutationKind.putRows && step.returnsExisted;
+  const success = hasResult ? [step, ...readSteps(command, 1)] : [step];
+  return { op, kind, revision, idempotencyKey, votes, checks, success, failure: [] };
 }
 
 function omitsResult({ kind, returnsExisted }: Step): boolean {

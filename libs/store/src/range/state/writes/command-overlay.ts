@@ -13,6 +13,9 @@ export const ABSENT: LiveVersion = { revision: 0, value: undefined };
 /** Absent, and neither expired nor deleted by the current command. Such a key has no index entries. */
 export const UNUSED: LiveVersion = { revision: 0, value: undefined };
 
+/** A larger value is read again when it is needed again. Bytes. */
+export const KEPT_BYTES_MAX = 1024;
+
 /** Size of the filter. It has few false positives for some hundred writes. */
 const FILTER_WORDS = 128;
 /** Most writes that are compared one by one. */

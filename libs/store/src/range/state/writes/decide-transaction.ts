@@ -18,7 +18,7 @@ import {
   type Votes,
 } from '../transactions/votes.ts';
 import { combined, isArithmetic } from './arithmetic.ts';
-import { ABSENT, UNUSED, type LiveVersion } from './command-overlay.ts';
+import { ABSENT, KEPT_BYTES_MAX, UNUSED, type LiveVersion } from './command-overlay.ts';
 import { ConditionKind, isChange, MutationKind } from '../../../log/commands/command.ts';
 import type { Decision, ReadLive } from './decision.ts';
 import type { DocumentWork } from './document-work.ts';
@@ -33,8 +33,6 @@ import { findResult, type Step, type AtomicMutation } from './atomic-mutation.ts
 const AHEAD_MAX = 8;
 /** A large transaction pauses after this many checks or steps. They are not charged, because charges are part of the format. */
 const TURN_STEPS = 2000;
-/** A larger value is read again when it is needed again. Bytes. */
-const KEPT_BYTES_MAX = 1024;
 
 /** The result of a statement without a document. Its one byte tells it from that of a put, also in the record of an idempotency key. */
 const NOT_RETURNED = { value: Uint8Array.of(0), contentType: EMPTY_BYTES, expiresAtMs: 0 };

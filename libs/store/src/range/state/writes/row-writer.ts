@@ -97,9 +97,10 @@ export class RowWriter {
   /** As {@link write}, for the current row of a block. @param prefix the first tree key of its keyspace */
   writeStored(prefix: Uint8Array, row: StoredRowsReader, revision: number, replaced?: LiveVersion): void {
     const keyspace = decodeKeyspaceId(prefix);
-    if (this.listener === undefined && !row.expires && !this.entries.isIndexed(keyspace))
-      this.batch.putRow(prefix, row.content, row.keyBytes, revision);
-    else this.write(briefDataKey(keyspace, row.key), row.value, revision, undefined, undefined, replaced);
+    if (this.listener === undefined && row.isValue && !row.expires && !this.entries.isIndexed(keyspace))
+      return this.batch.putRow(prefix, row.content, row.keyBytes, revision);
+    const value = row.isValue ? row.value : undefined;
+    this.write(briefDataKey(keyspace, row.key), value, revision, undefined, undefined, replaced);
   }
 
   /** Records the outcome of a mutation for repetitions of its request. */

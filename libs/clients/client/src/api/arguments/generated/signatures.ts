@@ -479,17 +479,19 @@ const Variant_ee65 = is.object({
   trace: OperationTrace_d852,
   transaction: TransactionRequest_c748,
 }, 'key', 'keyspace', 'kind', 'transaction');
-const Variant_a2a7 = is.object({
+const Variant_da3f = is.object({
   afterRevision: is.number,
   beforeRevision: is.number,
-  condition: is.oneOf(1),
+  condition: is.oneOf(1, 3),
   consistency: is.oneOf(0, 1, 2, 3, 4, 5),
   context: is.byteArray,
   deadlineMs: is.number,
+  fingerprint: is.byteArray,
   idempotencyKey: is.byteArray,
   idempotencyScope: is.oneOf("call", "long-call"),
   ignoresLimits: is.boolean,
   isCompleteRestore: is.boolean,
+  isStatement: is.boolean,
   key: is.byteArray,
   keyspace: REFINED['BaseOperation.keyspace'],
   keyspaceId: is.number,
@@ -576,7 +578,7 @@ const Variant_8ed3 = is.object({
   trace: OperationTrace_d852,
   value: is.byteArray,
 }, 'key', 'keyspace', 'kind', 'value');
-const Variants_e9c8 = is.byKind({
+const Variants_2603 = is.byKind({
   10: Variant_3b63,
   11: Variant_3b63,
   12: Variant_5651,
@@ -591,7 +593,7 @@ const Variants_e9c8 = is.byKind({
   20: Variant_3b63,
   21: Variant_5651,
   22: Variant_3b63,
-  23: Variant_a2a7,
+  23: Variant_da3f,
   2: Variant_533a,
   3: Variant_0e1b,
   4: Variant_9fb4,
@@ -1456,7 +1458,7 @@ export const CLIENT = {
   queues: throws({ options: is.optional(Object_81b1) }),
   batch: throws({  }),
   operation: rejects({ idempotencyKey: is.unicode, options: is.optional(CallOptions_1bec) }),
-  execute: rejects({ operation: Variants_e9c8, signal: is.optional(AbortSignalLike_a4c7) }),
+  execute: rejects({ operation: Variants_2603, signal: is.optional(AbortSignalLike_a4c7) }),
   watch: throws({ query: WatchQuery_80fe, sink: WatchSink_0357 }),
 };
 export const STATEMENTS = {
@@ -1717,10 +1719,10 @@ export const REPLICAS = {
   compact: rejects({ keyspace: REFINED['KeyspaceId'], node: REFINED['NodeId'], name: is.unicode, options: is.optional(CallOptions_1bec) }),
   skipEntry: rejects({ range: REFINED['RangeId'], entry: REFINED['skipEntry(entry)'], options: is.optional(SkipEntryOptions_dca3) }),
 };
-export const SUBMIT = throws({ operation: Variants_e9c8, sink: OpSink_566c, tag: is.optional(is.number) });
+export const SUBMIT = throws({ operation: Variants_2603, sink: OpSink_566c, tag: is.optional(is.number) });
 export const IN_ORDER = {
   cancel: throws({ ticket: REFINED['cancel(ticket)'], serial: is.number, cause: is.anything }),
-  submit: throws({ operation: Variants_e9c8, sink: OpSink_566c, tag: is.number }),
+  submit: throws({ operation: Variants_2603, sink: OpSink_566c, tag: is.number }),
 };
 export const SYNC_CLIENT = {
   keyspace: throws({ name: is.unicode, codec: is.optional(REFINED['Codec']) }),

@@ -1,4 +1,5 @@
 import { GatewayError, HoldfastError } from '@holdfast/client';
+import { decodeUtf8 } from '@holdfast/io';
 import { ClusterError } from './cluster-error.ts';
 
 /** An error of the client library as commands print it: with the problem document of a gateway, if it has one. */
@@ -10,8 +11,19 @@ export function toClusterError(error: HoldfastError): ClusterError {
   // The problem describes the last request only. The error describes the whole call, such as the part that was applied.
   if (exchange?.code === code && exchange.problem !== undefined)
     return new ClusterError({ ...exchange.problem, detail, outcome });
+  const { index, keyspace, key } = error.conflict ?? {};
+  const conflict = error.conflict && { index, keyspace, key: key && decodeUtf8(key) };
   const status = exchange?.status ?? info.status;
-  return new ClusterError({ status, title: info.title, detail, code, retryable, outcome, revision });
+  return new ClusterError({
+    status,
+    title: info.title,
+    detail,
+    code,
+    retryable,
+    outcome,
+    revision,
+    conflict,
+  });
 }
 
 /** Converts errors of the client library, and returns all others unchanged. */

@@ -1,3 +1,5 @@
+import { describeRow } from '@holdfast/wire';
+
 /** The cluster rejected the request, or did not respond. */
 export class ClusterError extends Error {
   override readonly name = 'ClusterError';
@@ -14,7 +16,7 @@ export class ClusterError extends Error {
     const code = toText(problem['code']) ?? `HTTP ${status}`;
     const outcome = toText(problem['outcome']) ?? 'unknown';
     const what = toText(problem['detail']) ?? toText(problem['title']) ?? 'no answer that is understood';
-    super(`${code}: ${what} (outcome: ${outcome})`);
+    super(`${code}: ${what}${describeHolder(problem['conflict'])} (outcome: ${outcome})`);
     this.code = code;
     this.status = status;
     this.outcome = outcome;
@@ -32,6 +34,12 @@ export function toAppliedError(detail: string): ClusterError {
     retryable: false,
     outcome: 'applied',
   });
+}
+
+/** What the `conflict` of a problem adds to its message. */
+export function describeHolder(conflict: unknown): string {
+  const key = toText((conflict as { readonly key?: unknown } | null | undefined)?.key);
+  return key === undefined ? '' : `; ${describeRow(key)} has the value`;
 }
 
 function toText(value: unknown): string | undefined {

@@ -384,8 +384,18 @@ describe.each(WAYS)('over %s', (scheme) => {
     expect(await importShifted(1)).toMatchObject({ out: '30 rows written\n' });
     expect(await importShifted(1, '{"id":"twin","e":5}')).toMatchObject({
       out: '30 rows written, 1 refused\n',
-      err: expect.stringContaining('line 31: HF_NOT_UNIQUE') as string,
+      err: expect.stringContaining('line 31: HF_NOT_UNIQUE: index e; the row "k93" has the value') as string,
     });
+    const put = await holdfast(
+      'put',
+      'twin',
+      '{"e":5}',
+      '-k',
+      keyspace,
+      '--content-type',
+      'application/json',
+    );
+    expect(put.err).toContain('the row "k93" has the value');
     await done('keyspace', 'delete', keyspace, '--yes');
   });
 

@@ -25,7 +25,7 @@ import {
   type TransactionBlock,
 } from '@holdfast/query/script';
 import { toClusterError } from '../client-error.ts';
-import { ClusterError, EXIT, toAppliedError } from '../cluster-error.ts';
+import { ClusterError, describeHolder, EXIT, toAppliedError } from '../cluster-error.ts';
 import { connectionOptions, type ConnectionOptions, openClient } from '../connection.ts';
 import { type Output, OutputError } from '../output.ts';
 import { planText, ResultTable } from '../query/result-table.ts';
@@ -366,10 +366,8 @@ class StatementPrinter {
     if (this.#options.format === undefined) this.#output.line(summary);
     else this.#output.note(summary);
     if (failed > 0) this.#output.note(`${formatCount(failed)} not changed`);
-    for (const { key, keyspace, code, detail, conflict } of failures) {
-      const owner = conflict?.key === undefined ? '' : `; ${describeRow(conflict.key)} has the value`;
-      this.#output.note(`${describeRow(key, keyspace)}: ${code}: ${detail}${owner}`);
-    }
+    for (const { key, keyspace, code, detail, conflict } of failures)
+      this.#output.note(`${describeRow(key, keyspace)}: ${code}: ${detail}${describeHolder(conflict)}`);
     if (failed > 0 && through !== undefined)
       this.#output.note(`the statement has stopped after the key ${formatField(through)}`);
   }

@@ -1,5 +1,5 @@
 import { decodeUtf8, type NodeId } from '@holdfast/io';
-import { DataRequestReader, DataResponseReader, type Frame, FrameType, OpKind, readError, readGoAway, readHello, readHelloAck, readMaintenanceRequest,
+import { DataRequestReader, DataResponseReader, expandBlock, type Frame, FrameType, OpKind, readError, readGoAway, readHello, readHelloAck, readMaintenanceRequest,
   readOperationRecord, readRaftBatch, readRangeMap, readRangeMapRequest, readSnapshotAck, readSnapshotChunk, readTransaction, readTransactionAnswer, readTransactionMessage, readWatchCredit, readWatchEnd, readWatchStart, WatchEventsReader } from '../src/index.ts';
 import { MAINTENANCE_SAMPLES } from './sample-maintenance.ts';
 
@@ -73,7 +73,7 @@ function describeRequest(batch: DataRequestReader): unknown {
     key: text(batch.key(i)),
     endKey: text(batch.endKey(i)),
     contentType: text(batch.contentType(i)),
-    value: describeRequestValue(batch.kind(i), batch.value(i)),
+    value: describeRequestValue(batch, i),
     idempotencyKey: text(batch.idempotencyKey(i)),
     condition: batch.condition(i),
     revision: batch.revision(i),
@@ -94,7 +94,9 @@ function describeRequest(batch: DataRequestReader): unknown {
   return { deadlineMs, consistency, maxStalenessMs, minRevision, ops };
 }
 
-function describeRequestValue(kind: OpKind, value: Uint8Array): unknown {
+function describeRequestValue(batch: DataRequestReader, i: number): unknown {
+  const [kind, value] = [batch.kind(i), batch.value(i)];
+  if (kind === OpKind.putRows) return plain(expandBlock(batch.rowBlock(i), batch.keyspaceId(i), batch.ttlMs(i)));
   if (kind === OpKind.transaction) return plain(readTransaction(value));
   return kind === OpKind.maintenance ? plain(readMaintenanceRequest(value)) : text(value);
 }

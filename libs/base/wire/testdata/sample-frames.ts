@@ -34,7 +34,10 @@ import {
   PeerRole,
   PROTOCOL_VERSION_MAX,
   RaftBatchBuilder,
+  joinResult,
+  RowBlockBuilder,
   ScanRowsBuilder,
+  StepKind,
   TransactionMessageKind,
 } from '../src/index.ts';
 import { MAINTENANCE_SAMPLES } from './sample-maintenance.ts';
@@ -181,6 +184,29 @@ function leaseRequest(): Uint8Array {
   return batch.toFrame(kernels, 11, VERSION, head);
 }
 
+/** A load and the batch of a statement as blocks, and a transaction with the other features of version 7. */
+function bulkRequest(): Uint8Array {
+  const batch = new DataRequestBuilder();
+  const [type, fingerprint] = [utf8('text/plain'), utf8('0123456789abcdef')];
+  const loaded = new RowBlockBuilder(64);
+  for (const key of ['b', 'a']) loaded.add(utf8(key), type, utf8(key));
+  batch.write(OpKind.putRows, range(2), keyspace, utf8('b'), loaded.finish().block, { condition: Condition.absent, ttlByDefault: true });
+  const changed = new RowBlockBuilder(64);
+  changed.add(utf8('a'), type, utf8('1'), REVISION);
+  changed.add(utf8('b'), type, undefined, REVISION - 1);
+  const statement = { isStatement: true, fingerprint, idempotencyKey: utf8('query-1') };
+  batch.write(OpKind.putRows, range(2), keyspace, utf8('z'), joinResult(utf8('saved'), changed.finish().block), { ...statement, condition: Condition.revisionEquals });
+  const step = { keyspace, key: utf8('a'), value: utf8('1'), contentType: utf8(''), ttlMs: 0 };
+  const steps = encodeTransaction({
+    checks: [{ keyspace, key: utf8('a'), condition: Condition.absent, revision: 0, value: utf8(''), isOptimistic: true }],
+    success: [{ ...step, kind: OpKind.put, omitsResult: true }, { ...step, kind: StepKind.result, key: utf8('z') }],
+    failure: [],
+  });
+  batch.write(OpKind.transaction, range(2), keyspace, utf8('a'), steps, statement);
+  const head = { deadlineMs: 5000, consistency: Consistency.strong, maxStalenessMs: 0, minRevision: 0 };
+  return batch.toFrame(kernels, 12, VERSION, head);
+}
+
 function leaseResponse(): Uint8Array {
   const [value, contentType, lease] = [utf8('1'), utf8('text/plain'), REVISION - 1];
   const rows = new ScanRowsBuilder();
@@ -289,6 +315,7 @@ export const SAMPLE_FRAMES: ReadonlyMap<string, Uint8Array> = new Map([
   ['data-request', dataRequest()],
   ['data-response', dataResponse()],
   ['lease-request', leaseRequest()],
+  ['bulk-request', bulkRequest()],
   ['lease-response', leaseResponse()],
   ['raft-batch', raftBatch()],
   [

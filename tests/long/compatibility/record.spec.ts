@@ -1,9 +1,10 @@
-/** Every release has baselines. `npm run gen -- baselines` records those that the latest one lacks, and never replaces a file. */
+/** Every release has baselines. `npm run gen -- baselines` records those that the latest one lacks, or else the data of the checkout. It never replaces a file. */
 import { execFileSync } from 'node:child_process';
 import { copyFileSync, existsSync, globSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
+import manifest from '../../../package.json' with { type: 'json' };
 import { prepareBuild } from '../../../tools/release/prepare-build.ts';
 import { LATEST_RELEASE, RELEASES } from '../../../tools/release/releases.ts';
 import { startTransactions } from '../../framework/interrupted-transactions.ts';
@@ -21,7 +22,7 @@ const listMissing = (version: string): string[] =>
 async function recordLatest(): Promise<void> {
   const { version, commit } = LATEST_RELEASE;
   const missing = listMissing(version);
-  if (missing.length === 0) return;
+  if (missing.length === 0) return recordCheckout();
   mkdirSync(baselinePath(version, ''), { recursive: true });
   const { tree, servers } = prepareBuild(commit);
   if (missing.includes(PUBLIC_API))
@@ -33,6 +34,15 @@ async function recordLatest(): Promise<void> {
       writeFileSync(baselinePath(version, name), gzipSync(JSON.stringify(document)));
   }
   if (missing.includes(ARCHIVE)) await recordData(context, baselinePath(version, ARCHIVE));
+}
+
+/** The commit of a release cannot name itself, so its data are recorded from the checkout. */
+async function recordCheckout(): Promise<void> {
+  const archive = baselinePath(manifest.version, ARCHIVE);
+  if (existsSync(archive)) return;
+  mkdirSync(baselinePath(manifest.version, ''), { recursive: true });
+  await using context = await startAt(WRITTEN_AT_MS, {});
+  await recordData(context, archive);
 }
 
 /** Stores every feature, makes backups, and kills all nodes during transactions across ranges. */

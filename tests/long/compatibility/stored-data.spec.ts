@@ -4,7 +4,6 @@ import { globSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, it } from 'vitest';
-import { RELEASES } from '../../../tools/release/releases.ts';
 import { checkTransactions, countTransactions } from '../../framework/interrupted-transactions.ts';
 import { baselinePath } from './baselines.ts';
 import { READ_AT_MS, startAt } from './dated-cluster.ts';
@@ -20,9 +19,7 @@ interface Recording {
   readonly acknowledged?: readonly number[];
 }
 
-const ARCHIVES = RELEASES.flatMap(({ version }) =>
-  globSync('*.tar.gz', { cwd: baselinePath(version, '') }).map((name) => [version, name]),
-);
+const ARCHIVES = globSync('*/*.tar.gz', { cwd: baselinePath('', '') }).map((path) => path.split('/'));
 
 describe.each(ARCHIVES)('version %s, %s', (version, name) => {
   const archive = baselinePath(version, name);

@@ -52,7 +52,7 @@ const SHOP_MIGRATIONS = {
   '1_create.sql': "CREATE KEYSPACE shop; INSERT INTO shop (_key, amount) VALUES ('tea', 45);",
   '2_cents.sql': 'UPDATE shop SET amount = amount * 100 WHERE TRUE; CREATE INDEX by_amount ON shop (amount);',
 };
-const PRICE_MIGRATION = { '1.sql': 'UPDATE prices SET amount = amount * 100 WHERE TRUE' };
+const PRICE_MIGRATION = { '1.sql': 'UPDATE tariffs SET amount = amount * 100 WHERE TRUE' };
 /** Each way in which a statement is applied once. Every one adds to `n` of the row `a`. */
 const STATEMENTS = {
   'by-key': ['/v1/query', { query: "UPDATE stock SET n = n + 1 WHERE _key = 'a'" }],
@@ -376,8 +376,8 @@ export const FEATURES: Readonly<Record<string, Feature>> = {
   }),
   'the history that governs a keyspace': feature({
     async write(context) {
-      await context.db.keyspaces.create('prices');
-      await context.db.keyspace('prices').set('tea', { amount: 45 });
+      await context.db.keyspaces.create('tariffs');
+      await context.db.keyspace('tariffs').set('tea', { amount: 45 });
       await migrate(context, { 'records-keyspace.txt': 'price-migrations', ...PRICE_MIGRATION });
     },
     async check(context) {

@@ -151,6 +151,8 @@ it('needs the right to each key, and to none of those between them', async () =>
   expect(await send('{"g/a/1":2,"g/c/1":2}')).toBe(200);
   expect(await send('{"g/a/1":3,"g/b/1":3,"g/c/1":3}')).toBe(403);
   expect(await send('{"g/0":4,"g/c/1":4}', '?if_absent=true')).toBe(403);
+  const large = [1, 2, 3, 4, 5].map((i) => `"g/b/${i}":"${'v'.repeat(1_000_000)}"`);
+  expect(await send(`{${large.join()}}`, '?if_absent=true')).toBe(403);
   expect(await Promise.all(['g/0', 'g/a/1', 'g/b/1', 'g/c/1'].map(read))).toEqual([
     undefined,
     '2',

@@ -95,6 +95,10 @@ export class ManyKeysController {
       deadlineMs: readDeadline(request),
     });
     getRequestContext(request).admitOperations(rows.count);
+    // A body that is too large for a block has checks for `if_absent`, which would be refused first, as reads.
+    const steps = operation.kind === OpKind.transaction ? operation.transaction.success : [];
+    const denied = steps.find(({ key }) => !client.caller.mayWrite({ name: keyspace }, { key }));
+    if (denied !== undefined) client.caller.permit({ kind: OpKind.put, keyspace, key: denied.key });
     client.submit(operation, new ManyKeysReply(reply, operation));
   }
 }

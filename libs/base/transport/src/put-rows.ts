@@ -81,7 +81,9 @@ export function toChangedRows({
 }
 
 function isChangedRow({ key, condition, retryOf }: RequestedCheck, step: RequestedStep): boolean {
-  const isPlain = step.kind === OpKind.delete || (step.kind === OpKind.put && step.ttlMs === 'never');
+  const { kind, ttlMs, patchFlags, lease, keyspace } = step;
+  if ((patchFlags ?? lease ?? keyspace) !== undefined) return false;
+  const isPlain = kind === OpKind.delete || (kind === OpKind.put && ttlMs === 'never');
   return (
     isPlain && condition === Condition.revisionEquals && retryOf === undefined && equalBytes(key, step.key)
   );

@@ -1,5 +1,3 @@
-import { describeRow } from '@holdfast/wire';
-
 /** The cluster rejected the request, or did not respond. */
 export class ClusterError extends Error {
   override readonly name = 'ClusterError';
@@ -39,7 +37,7 @@ export function toAppliedError(detail: string): ClusterError {
 /** What the `conflict` of a problem adds to its message. */
 export function describeHolder(conflict: unknown): string {
   const key = toText((conflict as { readonly key?: unknown } | null | undefined)?.key);
-  return key === undefined ? '' : `; ${describeRow(key)} has the value`;
+  return key === undefined ? '' : `; the row ${JSON.stringify(key)} has the value`;
 }
 
 function toText(value: unknown): string | undefined {

@@ -1,12 +1,12 @@
 /** Every release has baselines. `npm run gen -- baselines` records those that the latest one lacks, or else the data of the checkout. It never replaces a file. */
 import { execFileSync } from 'node:child_process';
-import { copyFileSync, existsSync, globSync, mkdirSync, writeFileSync } from 'node:fs';
+import { copyFileSync, existsSync, globSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { gzipSync } from 'node:zlib';
 import { expect, it } from 'vitest';
-import manifest from '../../../package.json' with { type: 'json' };
 import { prepareBuild } from '../../../tools/release/prepare-build.ts';
 import { LATEST_RELEASE, RELEASES } from '../../../tools/release/releases.ts';
+import { ROOT } from '../../../tools/root.ts';
 import { startTransactions } from '../../framework/interrupted-transactions.ts';
 import { baselinePath } from './baselines.ts';
 import { startAt, WRITTEN_AT_MS } from './dated-cluster.ts';
@@ -38,9 +38,10 @@ async function recordLatest(): Promise<void> {
 
 /** The commit of a release cannot name itself, so its data are recorded from the checkout. */
 async function recordCheckout(): Promise<void> {
-  const archive = baselinePath(manifest.version, ARCHIVE);
+  const { version } = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8'));
+  const archive = baselinePath(version, ARCHIVE);
   if (existsSync(archive)) return;
-  mkdirSync(baselinePath(manifest.version, ''), { recursive: true });
+  mkdirSync(baselinePath(version, ''), { recursive: true });
   await using context = await startAt(WRITTEN_AT_MS, {});
   await recordData(context, archive);
 }

@@ -5,7 +5,7 @@ import { QueryCoordinator, type StatementPage, type StatementRequest } from '@ho
 import { ChangeRunner } from '@holdfast/transactions';
 import { SimulatedCluster } from '@holdfast/sim';
 import type { Operation, OpSink, Transport } from '@holdfast/transport';
-import { HoldfastError, OpKind } from '@holdfast/wire';
+import { HoldfastError, isTransaction } from '@holdfast/wire';
 import { beforeAll, describe, expect, it } from 'vitest';
 
 const cluster = new SimulatedCluster({ skewMsMax: 50 });
@@ -340,7 +340,7 @@ describe('a repetition with the same idempotency key', () => {
   async function holdWrite(given: StatementRequest): Promise<() => Promise<StatementPage>> {
     const [held, released] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()];
     const submit = (operation: Operation, sink: OpSink, tag: number): undefined => {
-      if (operation.kind === OpKind.transaction) {
+      if (isTransaction(operation.kind)) {
         held.resolve();
         void released.promise.then(() => client.submit(operation, sink, tag));
       } else client.submit(operation, sink, tag);

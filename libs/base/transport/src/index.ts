@@ -51,7 +51,13 @@ export {
   type WriteFields,
   type WriteMeter,
 } from './operation.ts';
-export { ROW_BYTES, type RowsFields, toChangedRows, toPutRows, toRowsTransaction } from './put-rows.ts';
+export {
+  createBlockBuilder,
+  type RowsFields,
+  toChangedRows,
+  toPutRows,
+  toRowsTransaction,
+} from './put-rows.ts';
 export { boundInKeyspace, rangeKey, readRangeKey } from './range-key.ts';
 export type { OperationTrace, SentFrame } from './trace.ts';
 export type {

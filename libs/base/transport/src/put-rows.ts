@@ -12,8 +12,15 @@ import {
 } from '@holdfast/wire';
 import type { PutRowsOperation, RequestedCheck, RequestedStep, TransactionOperation } from './operation.ts';
 
-/** About what a row needs in a block besides its key and its value, in bytes. @internal */
-export const ROW_BYTES = 40;
+/** About what a row needs in a block besides its key and its value, in bytes. */
+const ROW_BYTES = 40;
+
+/** An empty builder with room for these rows. @internal */
+export function createBlockBuilder(rows: readonly Pick<RequestedStep, 'key' | 'value'>[]): RowBlockBuilder {
+  return new RowBlockBuilder(
+    rows.reduce((sum, { key, value }) => sum + ROW_BYTES + key.length + (value?.length ?? 0), 0),
+  );
+}
 
 export type RowsFields = Omit<PutRowsOperation, 'kind' | 'key' | 'value'>;
 
@@ -62,9 +69,7 @@ export function toChangedRows({
   if (result?.value === undefined || checks.length === 0 || checks.length !== success.length - 1)
     return undefined;
   if (failure.length > 0 || !checks.every((check, i) => isChangedRow(check, success[i]))) return undefined;
-  const rows = new RowBlockBuilder(
-    success.reduce((sum, { key, value }) => sum + ROW_BYTES + key.length + (value?.length ?? 0), 0),
-  );
+  const rows = createBlockBuilder(success);
   for (const [i, { revision }] of checks.entries())
     rows.add(success[i].key, success[i].contentType ?? EMPTY_BYTES, success[i].value, revision);
   const { block, lastKey } = rows.finish();

@@ -1,6 +1,6 @@
 import { EMPTY_BYTES } from '@holdfast/io';
-import { type PutOperation, ROW_BYTES, type RowsFields, toPutRows } from '@holdfast/transport';
-import { OpKind, RowBlockBuilder } from '@holdfast/wire';
+import { createBlockBuilder, type PutOperation, type RowsFields, toPutRows } from '@holdfast/transport';
+import { OpKind } from '@holdfast/wire';
 import { validateOperation } from './refusal.ts';
 
 /**
@@ -13,9 +13,7 @@ export function combinePuts(
   rows: readonly Pick<PutOperation, 'key' | 'value' | 'contentType'>[],
   fields: RowsFields,
 ): ReturnType<typeof toPutRows> {
-  const builder = new RowBlockBuilder(
-    rows.reduce((sum, { key, value }) => sum + ROW_BYTES + key.length + (value?.length ?? 0), 0),
-  );
+  const builder = createBlockBuilder(rows);
   for (const { key, value = EMPTY_BYTES, contentType = EMPTY_BYTES } of rows) {
     const refusal = validateOperation({
       kind: OpKind.put,
